@@ -60,7 +60,7 @@ func parseAddressFile(text []byte) (*addressFile, error) {
 
 // publishAddresses publishes the address file of dir. The same address book always gives the same file. A directory
 // without a network, or without a node whose key the user can read, has no address file.
-func (f *sharedFolder) publishAddresses(dir *organisationDir) error {
+func (f *SharedFolder) publishAddresses(dir *organisationDir) error {
 	if !dir.hasNetwork() {
 		return nil
 	}

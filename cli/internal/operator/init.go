@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/userdir"
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
 
@@ -120,9 +121,9 @@ func runInitialise(ctx context.Context, a *base.App, i *initialise, dir string) 
 	if err := founding.CheckEmpty(dir); err != nil {
 		return err
 	}
-	var shared *sharedFolder
+	var shared *SharedFolder
 	if i.folder != "" {
-		shared, err = readSharedFolder(a, i.folder, dir)
+		shared, err = ReadSharedFolder(diskFolder{a, i.folder}, a, dir)
 		if err != nil {
 			return err
 		}
@@ -154,7 +155,7 @@ func runInitialise(ctx context.Context, a *base.App, i *initialise, dir string) 
 	path := founding.MemberPath(dir, m.Organisation)
 	if i.folder == "" {
 		sayFolded(a, "give %s to the other organisations", path)
-	} else if err := shared.publishMember(path); err != nil {
+	} else if err := shared.PublishMember(path); err != nil {
 		return fmt.Errorf("the keys were made, but \"lacre network sync\" must publish the member file: %w", err)
 	}
 	if i.program == "" {
@@ -200,8 +201,7 @@ func runJoin(a *base.App, i *initialise, dir string) error {
 	if len(i.companions.Companions) == 0 {
 		return i.join(a, dir)
 	}
-	own := &organisationDir{path: dir}
-	if i.network == "" || own.hasNetwork() || len(own.glob("*.member")) == 0 {
+	if i.network == "" || hasFile(dir, founding.BookFile) || !hasFile(dir, "*.member") {
 		return runAddCompanions(a, i, dir)
 	}
 	if err := founding.AddCompanions(dir, i.companions); err != nil {
@@ -209,6 +209,9 @@ func runJoin(a *base.App, i *initialise, dir string) error {
 	}
 	return i.join(a, dir)
 }
+
+// hasFile reports whether a name in dir matches pattern.
+func hasFile(dir, pattern string) bool { return len(userdir.Glob(dir, pattern)) > 0 }
 
 // join verifies an assembled network, and sets up the nodes in dir.
 func (i *initialise) join(a *base.App, dir string) error {

@@ -120,8 +120,7 @@ func runAddCompanions(a *base.App, i *initialise, dir string) error {
 			sayFolded(a, "%s exists and was not changed", existing.Config)
 		}
 	}
-	own := &organisationDir{path: dir}
-	ranWithFlags := len(own.glob("feeder/public")) > 0 && len(own.glob("feeder/config.yaml")) == 0
+	ranWithFlags := hasFile(dir, "feeder/public") && !hasFile(dir, "feeder/config.yaml")
 	if ranWithFlags && i.companionFlags.feeder != "" {
 		sayFolded(a, "the feeder's configuration takes precedence over its unit's flags: copy any that you changed, "+
 			"such as --stamp-hash, and restart it")

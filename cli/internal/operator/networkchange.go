@@ -168,7 +168,7 @@ func runChangeDraft(ctx context.Context, a *base.App, d *changeDraft) error {
 		return printChange(ctx, a, e, basis)
 	}
 	if d.folder != "" {
-		if err := d.prepareFolder(a, basis); err != nil {
+		if err := PrepareChange(diskFolder{a, d.folder}, a, d.from.Dir, basis); err != nil {
 			return err
 		}
 	}
@@ -177,26 +177,11 @@ func runChangeDraft(ctx context.Context, a *base.App, d *changeDraft) error {
 		return err
 	}
 	if d.folder != "" {
-		announceFingerprint(a, e.Digest())
+		AnnounceFingerprint(a, e.Digest())
 	} else {
 		a.Say("each key holder signs it: \"lacre statement sign %s --key KEY.pem --network DIR --out SIGNED\"", d.out)
 	}
 	return printChange(ctx, a, e, basis)
-}
-
-// prepareFolder warns of competing drafts, and publishes the addresses that a joining organisation needs.
-func (d *changeDraft) prepareFolder(a *base.App, inForce *signers.Basis) error {
-	shared, err := readSharedFolder(a, d.folder, d.from.Dir)
-	if err != nil {
-		return err
-	}
-	if n := len(shared.pendingChanges(inForce)); n > 0 {
-		a.Say("warning: the folder has other drafts (%d); only the first that is fully signed takes effect", n)
-	}
-	if dir, err := openOrganisationDir(d.from.Dir); err == nil { // any network directory can draft
-		return shared.publishAddresses(dir)
-	}
-	return nil
 }
 
 // readKeys completes the order from the flags that name keys.

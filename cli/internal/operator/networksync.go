@@ -10,16 +10,11 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/operate/recovery"
 )
 
-// syncCommand is one run of `network sync` (docs/adr/0051).
-//
-// A run never waits for another organisation. It does what the shared folder and the organisation's directory allow
-// now, and notes with await what it lacks. The user repeats the command, so every step must be safe to repeat.
-type syncCommand struct {
-	app *base.App
-
-	// The command line.
+// syncFlags is the command line of `network sync` (docs/adr/0051).
+type syncFlags struct {
 	target        base.Target // the network, as DIR describes it
 	folderPath    string
 	keys          base.Signing
@@ -28,18 +23,10 @@ type syncCommand struct {
 	terms         networkDraft // given only to draft a founding
 	adminPorts    []string
 	recovery      recoveryFlags
-
-	// The state of the run.
-	dir     *organisationDir
-	folder  *sharedFolder
-	plan    *nodePlan
-	ledger  *ledgerView // nil until the ledger is read
-	learnt  founding.Lesson
-	awaited []string
 }
 
 func newNetworkSync(a *base.App) *cobra.Command {
-	s := &syncCommand{app: a}
+	var s syncFlags
 	c := &cobra.Command{
 		Use:   "sync DIR",
 		Short: "Found or change a network through an untrusted shared folder",
@@ -69,7 +56,7 @@ awaited.`,
 			if _, err := founding.ReadBook(args[0]); err == nil {
 				a.NoEffect(c, "once the network is founded", "organisations", "name", "notified-body", "admin")
 			}
-			return s.run(c.Context())
+			return runNetworkSync(c.Context(), a, &s)
 		},
 	}
 	s.terms.flags(c)
@@ -87,52 +74,43 @@ awaited.`,
 	return c
 }
 
-func (s *syncCommand) run(ctx context.Context) error {
-	if err := s.checkFlags(); err != nil {
+func runNetworkSync(ctx context.Context, a *base.App, s *syncFlags) error {
+	if err := s.check(); err != nil {
 		return err
 	}
-	if err := s.open(); err != nil {
-		return err
-	}
-	if s.recovery.isRequested() {
-		return s.runRecovery(ctx)
-	}
-	signedDraft, err := s.publishOwnFiles()
+	run, err := Open(newSyncDesk(a, &s.target, s.folderPath, s.keys))
 	if err != nil {
 		return err
 	}
 
 	switch {
-	case s.dir.hasNetwork():
-		err = s.advanceChanges(ctx, signedDraft)
-	case s.isDrafting():
-		err = s.draftFounding()
-	case s.isJoining(signedDraft):
-		err = s.advanceJoin(ctx)
+	case s.recovery.isRequested() && s.isDrafting():
+		return base.Usage("--organisations founds a network, and --lost recovers one: give only one of them")
+	case s.recovery.isRequested():
+		err = run.Recover(ctx, RecoveryRequest{
+			Lost:        s.recovery.lost,
+			LeaveOut:    s.recovery.leaveOut,
+			Rejoin:      s.recovery.rejoin,
+			Fingerprint: s.fingerprint,
+		})
 	default:
-		err = s.advanceFounding(ctx, signedDraft)
+		err = run.Sync(ctx, Request{
+			Fingerprint: s.fingerprint,
+			Founders:    s.organisations,
+			Terms:       func() (founding.Terms, error) { return s.terms.terms(a) },
+			AdminPorts:  func() (founding.Admin, error) { return parseAdminPorts(s.adminPorts) },
+		})
+	}
+	if _, refused := errors.AsType[*recovery.RefusedError](err); refused {
+		return &base.ExitError{Code: base.ExitRefuted, Err: err}
 	}
 	if err != nil {
 		return err
 	}
-	return s.reportAwaited()
+	return reportAwaited(a, run.Awaited())
 }
 
-// open reads the organisation's directory and the shared folder.
-func (s *syncCommand) open() (err error) {
-	s.dir, err = openOrganisationDir(s.target.Dir)
-	if err != nil {
-		return err
-	}
-	s.plan, err = s.dir.readPlan()
-	if err != nil {
-		return err
-	}
-	s.folder, err = readSharedFolder(s.app, s.folderPath, s.dir.path)
-	return err
-}
-
-func (s *syncCommand) checkFlags() error {
+func (s *syncFlags) check() error {
 	hasName := s.terms.name != ""
 	hasBodies := len(s.terms.bodies) > 0
 	switch {
@@ -151,52 +129,31 @@ func (s *syncCommand) checkFlags() error {
 }
 
 // isDrafting reports whether the command line asks for a founding draft.
-func (s *syncCommand) isDrafting() bool { return len(s.organisations) > 0 }
+func (s *syncFlags) isDrafting() bool { return len(s.organisations) > 0 }
 
-// hasGivenKeys reports whether the command line has --key or --signer.
-func (s *syncCommand) hasGivenKeys() bool { return len(s.keys.Keys)+len(s.keys.Programs) > 0 }
-
-// givenKeysOrRoot returns the keys on the command line, or else the root key if the organisation's directory has it.
-func (s *syncCommand) givenKeysOrRoot() base.Signing {
-	keys := s.keys
-	if !s.hasGivenKeys() {
-		keys.Keys = s.dir.rootKeyFiles()
-	}
-	return keys
+// recoveryFlags are the flags of `network sync` for a recovery.
+type recoveryFlags struct {
+	lost     []string // nil unless --lost is given
+	leaveOut []string
+	rejoin   bool
 }
 
-// publishOwnFiles publishes those of the organisation's files that the folder lacks, so that deleting them from the
-// folder only causes a delay. A file that fails does not hold back the others. It returns the founding draft that the
-// organisation has signed, or nil.
-func (s *syncCommand) publishOwnFiles() (*founding.Draft, error) {
-	var failures []error
-	signedDraft, err := s.publishSignedFounding()
-	if err != nil {
-		failures = append(failures, err)
-	}
-	for _, path := range s.dir.memberFiles() {
-		if err := s.folder.publishMember(path); err != nil {
-			failures = append(failures, err)
-		}
-	}
-	failures = append(failures, s.folder.publishAddresses(s.dir), s.publishPlan())
-	return signedDraft, errors.Join(failures...)
+func (r *recoveryFlags) declare(c *cobra.Command) {
+	f := c.Flags()
+	f.StringSliceVar(&r.lost, "lost", nil, "recover without these replicas: `ID,ID`, or none")
+	f.StringSliceVar(&r.leaveOut, "leave-out", nil, "surviving replicas that the recovery removes: `ID,ID`")
+	f.BoolVar(&r.rejoin, "rejoin", false, "if your replica's newest block differs, move its data aside")
+	base.Rare(c, "leave-out", "rejoin")
+	base.OnlyWith(c, "lost", "leave-out", "rejoin")
 }
 
-// await notes what a later run needs, such as "the signature of institute".
-func (s *syncCommand) await(what ...string) {
-	for _, item := range what {
-		if !slices.Contains(s.awaited, item) {
-			s.awaited = append(s.awaited, item)
-		}
-	}
-}
+func (r *recoveryFlags) isRequested() bool { return r.lost != nil }
 
 // reportAwaited prints what is awaited, if anything, and returns an error that sets the exit code.
-func (s *syncCommand) reportAwaited() error {
-	if len(s.awaited) == 0 {
+func reportAwaited(a *base.App, awaited []string) error {
+	if len(awaited) == 0 {
 		return nil
 	}
-	printErr := s.app.Print(nil, "awaited: "+strings.Join(s.awaited, "; ")+"\n")
-	return s.app.Both(base.Exit(base.ExitUndecidable), printErr)
+	printErr := a.Print(nil, "awaited: "+strings.Join(awaited, "; ")+"\n")
+	return a.Both(base.Exit(base.ExitUndecidable), printErr)
 }

@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
-	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -25,10 +23,10 @@ import (
 
 // advanceChanges takes the next step of a pending change and of the organisation's new nodes, and updates the
 // organisation's directory. foundingDraft is the founding draft that the organisation signed, or nil.
-func (s *syncCommand) advanceChanges(ctx context.Context, foundingDraft *founding.Draft) (err error) {
-	s.ledger, err = readLedgerView(ctx, &s.target)
-	if base.Unreached(err) {
-		s.app.SayError(remedy.With(err, `your nodes are set up; start them, or run "lacre doctor"`))
+func (s *Run) advanceChanges(ctx context.Context, foundingDraft *founding.Draft) (err error) {
+	s.ledger, err = readLedgerView(ctx, s.desk.Ledger)
+	if s.desk.Ledger.Unreached(err) {
+		s.user.SayError(remedy.With(err, `your nodes are set up; start them, or run "lacre doctor"`))
 		s.await("a running replica")
 		return nil
 	}
@@ -52,37 +50,36 @@ func (s *syncCommand) advanceChanges(ctx context.Context, foundingDraft *foundin
 		pending = append(pending, drafted)
 	}
 	if i := slices.IndexFunc(pending, s.isOwnChange); i >= 0 {
-		announceFingerprint(s.app, pending[i].Digest())
+		AnnounceFingerprint(s.user, pending[i].Digest())
 	}
 
-	desk := statements.NewDesk(s.app, &s.target, statements.Answered{})
 	shouldSign, err := s.shouldSignChange(inForce, pending, foundingDraft)
 	if err != nil {
 		return err
 	}
 	if shouldSign {
-		if err := s.chooseAndSignChange(ctx, desk, inForce, pending); err != nil {
+		if err := s.chooseAndSignChange(ctx, inForce, pending); err != nil {
 			return err
 		}
 	}
 
 	// The directory is updated even if a submission fails, because the ledger may have changed in other ways.
-	submitErr := s.submitSignedChange(ctx, desk, inForce, pending)
+	submitErr := s.submitSignedChange(ctx, inForce, pending)
 	nodesErr := s.advanceNodes(ctx)
 	if err := s.updateDirectory(ctx); err != nil {
 		return errors.Join(submitErr, nodesErr, err)
 	}
 	for _, id := range s.learnt.Gone {
 		if node, _ := s.ledger.node(id); node.Ended && s.dir.hasNode(id) {
-			s.app.Say("%s has ended: systemctl disable --now %s", id, unitOf(node.Role, id))
+			s.user.Say("%s has ended: systemctl disable --now %s", id, unitOf(node.Role, id))
 		}
 	}
-	return errors.Join(submitErr, nodesErr, printLesson(s.app, &s.learnt))
+	return errors.Join(submitErr, nodesErr, s.desk.Display.Learnt(&s.learnt))
 }
 
 // shouldSignChange reports whether the signer must choose a change to sign: either an incomplete change needs a
 // signature from this organisation, or --fingerprint asks for one.
-func (s *syncCommand) shouldSignChange(inForce *signers.Basis, pending []*envelope.Envelope,
+func (s *Run) shouldSignChange(inForce *signers.Basis, pending []*envelope.Envelope,
 	foundingDraft *founding.Draft) (bool, error) {
 	signatureDue := false
 	for _, change := range pending {
@@ -96,22 +93,25 @@ func (s *syncCommand) shouldSignChange(inForce *signers.Basis, pending []*envelo
 	}
 
 	// A repeated command line may have the fingerprint of a draft that has taken effect. That asks for no signature.
-	repeatsChange := isFingerprintOf(s.fingerprint, inForce.Config.Digest)
+	repeatsChange := isFingerprintOf(s.request.Fingerprint, inForce.Config.Digest)
 	if repeatsChange {
 		return false, nil
 	}
-	repeatsFounding := foundingDraft != nil && isFingerprintOf(s.fingerprint, foundingDigest(foundingDraft))
-	requested := s.fingerprint != "" && !repeatsFounding
+	repeatsFounding := foundingDraft != nil && isFingerprintOf(s.request.Fingerprint, foundingDigest(foundingDraft))
+	requested := s.request.Fingerprint != "" && !repeatsFounding
 	return signatureDue || requested, nil
 }
 
 // chooseAndSignChange adds the organisation's signatures to the element of pending that the signer chooses, if any,
 // and publishes that change.
-func (s *syncCommand) chooseAndSignChange(ctx context.Context, desk *drafting.Desk, inForce *signers.Basis,
+func (s *Run) chooseAndSignChange(ctx context.Context, inForce *signers.Basis,
 	pending []*envelope.Envelope) error {
-	desk.Authority.Online = true // the effects of a change are judged against the certified ledger
-	show := func(change *envelope.Envelope) error { return s.showPendingChange(ctx, desk, change) }
-	change, err := chooseDraft(s, pending, (*envelope.Envelope).Digest, show)
+	show := func(change *envelope.Envelope) error {
+		err := s.desk.Display.ChangeWithEffects(ctx, change)
+		s.warnOfNewcomers(change)
+		return err
+	}
+	change, err := chooseDraft(s.user, s.request.Fingerprint, pending, (*envelope.Envelope).Digest, show)
 	if err != nil {
 		return err
 	}
@@ -123,46 +123,36 @@ func (s *syncCommand) chooseAndSignChange(ctx context.Context, desk *drafting.De
 	if err != nil {
 		return err
 	}
-	// A copy is never published unsigned. If there is no key, Sign tells the user to give one.
+	// A copy is never published unsigned. If there is no key, the error tells the user to give one.
 	if due || len(change.Signatures) == 0 {
-		if err := keys.Sign(ctx, s.app, inForce, change); err != nil {
+		if err := s.signWith(ctx, keys, inForce, change); err != nil {
 			return err
 		}
 	}
 	if err := s.folder.publishSigned(s.dir.organisation()+".dsse", change); err != nil {
 		return err
 	}
-	s.app.Say("signed for %s", s.dir.organisation())
+	s.user.Say("signed for %s", s.dir.organisation())
 	return nil
 }
 
-// showPendingChange prints change and its effects, but not its digest. If the ledger cannot be read, it prints the
-// change alone and returns the error.
-func (s *syncCommand) showPendingChange(ctx context.Context, desk *drafting.Desk, change *envelope.Envelope) error {
-	certified, ledgerErr := desk.Signers(ctx, change)
-	warnOfLossIn(ctx, s.app, &s.target, change, certified)
-	showErr := showChange(ctx, s.app, change, certified, "")
-	s.warnOfNewcomers(change)
-	return errors.Join(ledgerErr, showErr)
-}
-
 // warnOfNewcomers reminds the signer that the folder cannot prove whose key a new root key is.
-func (s *syncCommand) warnOfNewcomers(change *envelope.Envelope) {
+func (s *Run) warnOfNewcomers(change *envelope.Envelope) {
 	config, _ := drafting.ConfigurationOf(change) // pendingChanges has checked the change
 	for _, id := range state.NewRootKeys(s.ledger.Config.Message, config) {
 		if id != s.dir.organisation() {
-			s.app.Say("sign only after %s has told you by telephone that it has signed this fingerprint", id)
+			s.user.Say("sign only after %s has told you by telephone that it has signed this fingerprint", id)
 		}
 	}
 }
 
-// keysFor returns the keys with which to sign change: those on the command line, and the organisation's keys whose
+// keysFor returns the keys with which to sign change: those that the user has named, and the organisation's keys whose
 // signatures change lacks. due reports whether there is any such key, even a root key that is kept elsewhere and is
 // therefore not in keys.
-func (s *syncCommand) keysFor(inForce *signers.Basis,
-	change *envelope.Envelope) (keys base.Signing, due bool, err error) {
-	keys = s.keys
-	due = s.hasGivenKeys()
+func (s *Run) keysFor(inForce *signers.Basis,
+	change *envelope.Envelope) (keys KeyList, due bool, err error) {
+	keys = s.desk.Keys.Given()
+	due = !keys.isEmpty()
 	authorised := inForce.Keys(change)
 
 	if lacksSignature(change, authorised, s.dir.rootKeyIn(inForce.Config)) {
@@ -171,12 +161,12 @@ func (s *syncCommand) keysFor(inForce *signers.Basis,
 	}
 
 	for _, path := range s.dir.replicaKeyFiles() {
-		private, err := s.app.OpenKey(path, "")
+		private, err := s.desk.Keys.Open(path)
 		if errors.Is(err, context.Canceled) { // at the prompt for the key's passphrase
-			return base.Signing{}, false, err
+			return KeyList{}, false, err
 		}
 		if err != nil {
-			s.app.Say("warning: %v", err)
+			s.user.Say("warning: %v", err)
 			continue
 		}
 		public, err := statement.VerifierKey(private.Public())
@@ -184,7 +174,7 @@ func (s *syncCommand) keysFor(inForce *signers.Basis,
 			continue // this kind of key cannot sign a statement
 		}
 		if lacksSignature(change, authorised, public.Bytes()) {
-			keys.Keys = slices.Concat(keys.Keys, []string{path}) // append could write to the array of s.keys
+			keys = keys.withFile(path)
 			due = true
 		}
 	}
@@ -193,7 +183,7 @@ func (s *syncCommand) keysFor(inForce *signers.Basis,
 
 // submitSignedChange submits the fully signed changes in turn, until the ledger certifies one. If it certifies none,
 // the missing signatures are awaited, and the error is that of the last submission.
-func (s *syncCommand) submitSignedChange(ctx context.Context, desk *drafting.Desk, inForce *signers.Basis,
+func (s *Run) submitSignedChange(ctx context.Context, inForce *signers.Basis,
 	pending []*envelope.Envelope) error {
 	var awaited []string
 	var submitErr error
@@ -203,9 +193,9 @@ func (s *syncCommand) submitSignedChange(ctx context.Context, desk *drafting.Des
 			awaited = append(awaited, missing...)
 			continue
 		}
-		_, submitErr = desk.Submit(ctx, change)
+		submitErr = s.desk.Ledger.Submit(ctx, change)
 		if submitErr == nil {
-			s.app.Say("the change is certified")
+			s.user.Say("the change is certified")
 			// The other changes are no longer pending, so their signatures are not awaited.
 			return s.rereadUntil(ctx, func() bool { return s.ledger.Config.Index > inForce.Config.Index })
 		}
@@ -242,4 +232,20 @@ func lacksSignature(change *envelope.Envelope, authorised []signature.Key, encod
 		}
 	}
 	return false
+}
+
+// PrepareChange readies a folder for a new draft that follows inForce. It warns of competing drafts, and publishes the
+// addresses that a joining organisation needs. dir is the network directory of the drafter.
+func PrepareChange(folder Folder, user User, dir string, inForce *signers.Basis) error {
+	shared, err := ReadSharedFolder(folder, user, dir)
+	if err != nil {
+		return err
+	}
+	if n := len(shared.pendingChanges(inForce)); n > 0 {
+		user.Say("warning: the folder has other drafts (%d); only the first that is fully signed takes effect", n)
+	}
+	if own, err := openOrganisationDir(dir); err == nil { // any network directory can draft
+		return shared.publishAddresses(own)
+	}
+	return nil
 }

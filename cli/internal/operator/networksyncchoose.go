@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
 )
@@ -13,9 +12,10 @@ import (
 // A fingerprint is a draft's digest, shortened to 40 digits. Anyone can put a draft into the shared folder, so the
 // drafter reads the fingerprint out to the signers, and each signer enters it to choose the draft to sign.
 
-// announceFingerprint prints the fingerprint of a draft. Only the command that made the draft may call it.
-func announceFingerprint(a *base.App, draft digest.Digest) {
-	a.Say("fingerprint %s\nread it out to every signer, and never put it into the folder", drafting.Fingerprint(draft))
+// AnnounceFingerprint prints the fingerprint of a draft. Only the command that made the draft may call it.
+func AnnounceFingerprint(user User, draft digest.Digest) {
+	user.Say("fingerprint %s\nread it out to every signer, and never put it into the folder",
+		drafting.Fingerprint(draft))
 }
 
 func isFingerprintOf(typed string, draft digest.Digest) bool {
@@ -23,8 +23,8 @@ func isFingerprintOf(typed string, draft digest.Digest) bool {
 }
 
 // chooseDraft returns the draft whose fingerprint the signer enters, or nil if the signer enters none. It has called
-// show for the draft that it returns.
-func chooseDraft[Draft any](s *syncCommand, drafts []*Draft, digestOf func(*Draft) digest.Digest,
+// show for the draft that it returns. The signer is not asked if the fingerprint is given.
+func chooseDraft[Draft any](user User, given string, drafts []*Draft, digestOf func(*Draft) digest.Digest,
 	show func(*Draft) error) (*Draft, error) {
 	// Only a lone draft is shown before the prompt, because one draft could spell out the fingerprint of another.
 	showFirst := len(drafts) == 1
@@ -34,7 +34,7 @@ func chooseDraft[Draft any](s *syncCommand, drafts []*Draft, digestOf func(*Draf
 		}
 	}
 
-	typed, err := s.askFingerprint(len(drafts))
+	typed, err := askFingerprint(user, given, len(drafts))
 	if err != nil {
 		return nil, err
 	}
@@ -55,11 +55,11 @@ func chooseDraft[Draft any](s *syncCommand, drafts []*Draft, digestOf func(*Draf
 	return drafts[i], nil
 }
 
-// askFingerprint returns the fingerprint on the command line, or else prompts for one.
-func (s *syncCommand) askFingerprint(draftCount int) (string, error) {
-	if s.fingerprint != "" {
-		return s.fingerprint, nil
+// askFingerprint returns given, or prompts for a fingerprint if given is empty.
+func askFingerprint(user User, given string, draftCount int) (string, error) {
+	if given != "" {
+		return given, nil
 	}
 	const prompt = "drafts in the folder: %d. To sign, type the fingerprint that the drafter read out:\n"
-	return s.app.Ask(fmt.Sprintf(prompt, draftCount))
+	return user.Ask(fmt.Sprintf(prompt, draftCount))
 }

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/userdir"
 	"github.com/lacre-metrology/lacre/operate/founding"
@@ -33,7 +32,7 @@ func openOrganisationDir(path string) (*organisationDir, error) {
 	d := &organisationDir{path: path}
 	files := d.glob("*.member")
 	if len(files) != 1 {
-		return nil, base.Usage("%s has %d member files, want 1: give the directory that \"lacre init\" made for your "+
+		return nil, usage("%s has %d member files, want 1: give the directory that \"lacre init\" made for your "+
 			"organisation", path, len(files))
 	}
 	member, _, err := founding.ReadMember(files[0])

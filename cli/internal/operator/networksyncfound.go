@@ -25,8 +25,8 @@ const foundingDraftFile = "network.draft"
 func foundingDigest(draft *founding.Draft) digest.Digest { return digest.Plain(draft.Bytes()) }
 
 // draftFounding publishes a draft once the folder has the member files of all founders.
-func (s *syncCommand) draftFounding() error {
-	terms, err := s.terms.terms(s.app)
+func (s *Run) draftFounding() error {
+	terms, err := s.request.Terms()
 	if err != nil {
 		return err
 	}
@@ -57,11 +57,11 @@ func (s *syncCommand) draftFounding() error {
 
 	// The drafter sees the draft even if it cannot be published.
 	publishErr := s.folder.publish(foundingDraftFile, draft.Bytes())
-	printErr := printDraft(s.app, draft)
+	printErr := s.desk.Display.Founding(draft)
 	if err := errors.Join(publishErr, printErr); err != nil {
 		return err
 	}
-	announceFingerprint(s.app, foundingDigest(draft))
+	AnnounceFingerprint(s.user, foundingDigest(draft))
 
 	// The drafter signs last. The folder cannot prove whose member file is whose, but an organisation signs only a
 	// draft that has its own. So this run only reports whose signatures are awaited.
@@ -72,18 +72,18 @@ func (s *syncCommand) draftFounding() error {
 	return nil
 }
 
-// collectFounders prints and returns the member files of the organisations in --organisations. It awaits the missing
+// collectFounders prints and returns the member files of the requested founders. It awaits the missing
 // files, and reports whether every organisation has one.
-func (s *syncCommand) collectFounders() (founders []sharedMember, complete bool) {
+func (s *Run) collectFounders() (founders []sharedMember, complete bool) {
 	complete = true
-	for _, id := range s.organisations {
+	for _, id := range s.request.Founders {
 		files := s.folder.membersOf(id)
 		if len(files) == 0 {
 			s.await("the member file of " + id)
 			complete = false
 		}
 		for _, file := range files { // founding.NewDraft refuses several; the drafter must see which to remove
-			s.app.Say("%q: %s, root key %x", file.name, id, file.member.RootKey.Raw())
+			s.user.Say("%q: %s, root key %x", file.name, id, file.member.RootKey.Raw())
 		}
 		founders = append(founders, files...)
 	}
@@ -92,10 +92,10 @@ func (s *syncCommand) collectFounders() (founders []sharedMember, complete bool)
 
 // advanceFounding signs a draft, and installs the network once all founders have signed the same one. signedDraft is
 // the draft that the organisation signed in an earlier run, or nil.
-func (s *syncCommand) advanceFounding(ctx context.Context, signedDraft *founding.Draft) error {
+func (s *Run) advanceFounding(ctx context.Context, signedDraft *founding.Draft) error {
 	firstSignatureDue := signedDraft == nil && len(s.folder.foundingDrafts) > 0
 	switch {
-	case firstSignatureDue || s.fingerprint != "": // --fingerprint can also replace signedDraft
+	case firstSignatureDue || s.request.Fingerprint != "": // --fingerprint can also replace signedDraft
 		chosen, err := s.chooseAndSignFounding(ctx)
 		if err != nil {
 			return err
@@ -109,7 +109,7 @@ func (s *syncCommand) advanceFounding(ctx context.Context, signedDraft *founding
 		s.await("a draft, which one organisation makes with --organisations")
 		return nil
 	case len(s.folder.foundingDrafts) > 1:
-		s.app.Say("the folder has other drafts than the one that you signed; to sign one instead, give its " +
+		s.user.Say("the folder has other drafts than the one that you signed; to sign one instead, give its " +
 			"--fingerprint")
 	}
 
@@ -125,9 +125,9 @@ func (s *syncCommand) advanceFounding(ctx context.Context, signedDraft *founding
 
 // chooseAndSignFounding signs, publishes and returns the draft that the signer chooses. It returns nil if the signer
 // chooses none.
-func (s *syncCommand) chooseAndSignFounding(ctx context.Context) (*founding.Draft, error) {
-	show := func(draft *founding.Draft) error { return printDraft(s.app, draft) }
-	draft, err := chooseDraft(s, s.folder.foundingDrafts, foundingDigest, show)
+func (s *Run) chooseAndSignFounding(ctx context.Context) (*founding.Draft, error) {
+	drafts := s.folder.foundingDrafts
+	draft, err := chooseDraft(s.user, s.request.Fingerprint, drafts, foundingDigest, s.desk.Display.Founding)
 	if err != nil {
 		return nil, err
 	}
@@ -142,12 +142,12 @@ func (s *syncCommand) chooseAndSignFounding(ctx context.Context) (*founding.Draf
 	if err := s.signFounding(ctx, draft); err != nil {
 		return nil, err
 	}
-	s.app.Say("signed for %s", s.dir.organisation())
+	s.user.Say("signed for %s", s.dir.organisation())
 	return s.publishSignedFounding() // after a crash here, the next run publishes the stored signatures
 }
 
 // signFounding signs draft with the root key, and stores the draft and the signatures in the organisation's directory.
-func (s *syncCommand) signFounding(ctx context.Context, draft *founding.Draft) error {
+func (s *Run) signFounding(ctx context.Context, draft *founding.Draft) error {
 	organisation := s.dir.organisation()
 
 	// Signing twice might give different signatures, which collectSignatures refuses. So earlier ones are reused.
@@ -156,8 +156,7 @@ func (s *syncCommand) signFounding(ctx context.Context, draft *founding.Draft) e
 		return s.dir.writeSignedFounding(draft, earlier[0].Text)
 	}
 
-	keys := s.givenKeysOrRoot()
-	return keys.Each(ctx, s.app, func(keyName string, root crypto.Signer) error {
+	return s.desk.Keys.Each(ctx, s.givenKeysOrRoot(), func(keyName string, root crypto.Signer) error {
 		owner, signatures, err := founding.Sign(draft, root, nil)
 		if err != nil {
 			return err
@@ -171,7 +170,7 @@ func (s *syncCommand) signFounding(ctx context.Context, draft *founding.Draft) e
 
 // publishSignedFounding publishes the draft and the signatures that signFounding stored, and returns the draft. It
 // returns nil if the organisation has signed none.
-func (s *syncCommand) publishSignedFounding() (*founding.Draft, error) {
+func (s *Run) publishSignedFounding() (*founding.Draft, error) {
 	draft, signatures, err := s.dir.readSignedFounding()
 	if err != nil {
 		return nil, err
@@ -185,7 +184,7 @@ func (s *syncCommand) publishSignedFounding() (*founding.Draft, error) {
 }
 
 // collectSignatures returns one signature file for each founder that has signed draft, and awaits the others.
-func (s *syncCommand) collectSignatures(draft *founding.Draft) ([]founding.Signatures, error) {
+func (s *Run) collectSignatures(draft *founding.Draft) ([]founding.Signatures, error) {
 	byOrganisation := s.folder.foundingSignatures(draft)
 	var collected []founding.Signatures
 	for _, member := range draft.Members {
@@ -204,7 +203,7 @@ func (s *syncCommand) collectSignatures(draft *founding.Draft) ([]founding.Signa
 }
 
 // installNetwork assembles the network in DIR/founded, and sets up the organisation's nodes from it.
-func (s *syncCommand) installNetwork(draft *founding.Draft, signatures []founding.Signatures) error {
+func (s *Run) installNetwork(draft *founding.Draft, signatures []founding.Signatures) error {
 	network, err := founding.Assemble(draft, signatures...)
 	if err != nil {
 		return err
@@ -220,18 +219,18 @@ func (s *syncCommand) installNetwork(draft *founding.Draft, signatures []foundin
 		return err
 	}
 
-	adminPorts, err := parseAdminPorts(s.adminPorts)
+	adminPorts, err := s.request.AdminPorts()
 	if err != nil {
 		return err
 	}
 	book, report, err := founding.Join(s.dir.path, networkDir, draft.NetworkID().String(), adminPorts)
 	if err != nil {
 		if report != nil {
-			s.app.Say("%s", report.Text())
+			s.user.Say("%s", report.Text())
 		}
 		return err
 	}
-	if err := printJoined(s.app, s.dir.path, book, report); err != nil {
+	if err := s.desk.Display.Installed(book, report); err != nil {
 		return err
 	}
 	return s.folder.publishAddresses(s.dir) // it shows a later member that the founding is over

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -26,7 +25,7 @@ var errNoWayIn = remedy.With(errors.New("no address file in the folder leads to 
 	`ask another organisation to run "lacre network sync", and check that this machine can reach its replica`)
 
 // isJoining reports whether the organisation, which has no network yet, joins a running one instead of founding one.
-func (s *syncCommand) isJoining(signedDraft *founding.Draft) bool {
+func (s *Run) isJoining(signedDraft *founding.Draft) bool {
 	hasOwnKey := func(draft *founding.Draft) bool {
 		return slices.ContainsFunc(draft.Members, func(m *founding.Member) bool {
 			return m.RootKey == s.dir.member.RootKey
@@ -38,14 +37,15 @@ func (s *syncCommand) isJoining(signedDraft *founding.Draft) bool {
 
 // advanceJoin lets the signer choose the change that adds the organisation, installs the network of that change, and
 // signs it. The fingerprint covers the network's id, against which everything else is verified.
-func (s *syncCommand) advanceJoin(ctx context.Context) error {
+func (s *Run) advanceJoin(ctx context.Context) error {
 	organisation := s.dir.organisation()
 	invitations := s.folder.changesNaming(organisation)
-	if len(invitations) == 0 && s.fingerprint == "" {
+	if len(invitations) == 0 && s.request.Fingerprint == "" {
 		s.await(`a change that adds you, which a member drafts with "lacre network change draft --add-organisation"`)
 		return nil
 	}
-	invitation, err := chooseDraft(s, invitations, (*envelope.Envelope).Digest, s.showInvitation)
+	invitation, err := chooseDraft(s.user, s.request.Fingerprint, invitations, (*envelope.Envelope).Digest,
+		s.showInvitation)
 	if err != nil {
 		return err
 	}
@@ -66,22 +66,22 @@ func (s *syncCommand) advanceJoin(ctx context.Context) error {
 	if err := s.installRunningNetwork(ctx, hex.EncodeToString(config.GetHeader().GetNetworkId())); err != nil {
 		return err
 	}
-	s.fingerprint = drafting.Fingerprint(invitation.Digest()) // the signer has just entered it
+	s.request.Fingerprint = drafting.Fingerprint(invitation.Digest()) // the signer has just entered it
 	return s.advanceChanges(ctx, nil)
 }
 
 // showInvitation prints the whole configuration, because all of it is new to a joining organisation.
-func (s *syncCommand) showInvitation(invitation *envelope.Envelope) error {
+func (s *Run) showInvitation(invitation *envelope.Envelope) error {
 	text, err := statement.Text(invitation)
 	if err != nil {
 		return err
 	}
-	return s.app.Print(nil, "By signing, you join a network with this configuration:\n"+text)
+	return s.user.Print(nil, "By signing, you join a network with this configuration:\n"+text)
 }
 
 // installRunningNetwork sets up the organisation's nodes from the first authentic address file of a network.
-func (s *syncCommand) installRunningNetwork(ctx context.Context, networkID string) error {
-	adminPorts, err := parseAdminPorts(s.adminPorts)
+func (s *Run) installRunningNetwork(ctx context.Context, networkID string) error {
+	adminPorts, err := s.request.AdminPorts()
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (s *syncCommand) installRunningNetwork(ctx context.Context, networkID strin
 		}
 		ledger, err := s.readLedgerViewAt(ctx, file, network.Trust)
 		if err != nil {
-			s.app.Say("skipped an address file: %v", err) // it may be old or forged
+			s.user.Say("skipped an address file: %v", err) // it may be old or forged
 			continue
 		}
 		for _, node := range s.dir.member.Nodes {
@@ -119,14 +119,14 @@ func (s *syncCommand) installRunningNetwork(ctx context.Context, networkID strin
 }
 
 // findNetwork reads the ledger and updates the directory, even if none of the directory's replicas is left.
-func (s *syncCommand) findNetwork(ctx context.Context) error {
+func (s *Run) findNetwork(ctx context.Context) error {
 	var err error
-	s.ledger, err = readLedgerView(ctx, &s.target)
-	if base.Unreached(err) {
+	s.ledger, err = readLedgerView(ctx, s.desk.Ledger)
+	if s.desk.Ledger.Unreached(err) {
 		if err := s.learnFromAddressFiles(ctx); err != nil {
 			return err
 		}
-		s.ledger, err = readLedgerView(ctx, &s.target)
+		s.ledger, err = readLedgerView(ctx, s.desk.Ledger)
 	}
 	if err != nil {
 		return err
@@ -135,7 +135,7 @@ func (s *syncCommand) findNetwork(ctx context.Context) error {
 }
 
 // learnFromAddressFiles updates the directory through the replicas of the first authentic address file.
-func (s *syncCommand) learnFromAddressFiles(ctx context.Context) error {
+func (s *Run) learnFromAddressFiles(ctx context.Context) error {
 	book, err := founding.ReadBook(s.dir.path)
 	if err != nil {
 		return err
@@ -149,7 +149,7 @@ func (s *syncCommand) learnFromAddressFiles(ctx context.Context) error {
 		if err == nil {
 			return s.updateDirectory(ctx)
 		}
-		s.app.Say("skipped an address file: %v", err)
+		s.user.Say("skipped an address file: %v", err)
 	}
 	return errors.Join(ctx.Err(), errNoWayIn)
 }

@@ -9,7 +9,7 @@ import (
 
 // updateDirectory updates the organisation's directory from the ledger, as "lacre network learn" does, and adds what
 // has changed to s.learnt. The ledger has no addresses, so these come from the folder.
-func (s *syncCommand) updateDirectory(ctx context.Context) error {
+func (s *Run) updateDirectory(ctx context.Context) error {
 	book, err := founding.ReadBook(s.dir.path)
 	if err != nil {
 		return err
@@ -29,7 +29,7 @@ func (s *syncCommand) updateDirectory(ctx context.Context) error {
 }
 
 // newsFor returns the updates of book that the ledger and the folder justify.
-func (s *syncCommand) newsFor(ctx context.Context, book *founding.Book) founding.News {
+func (s *Run) newsFor(ctx context.Context, book *founding.Book) founding.News {
 	added := &founding.Book{NetworkID: book.NetworkID}
 	news := founding.News{Ledger: s.ledger.registered, Books: []*founding.Book{added}}
 	files := s.authenticAddressFiles()
@@ -70,14 +70,14 @@ func (s *syncCommand) newsFor(ctx context.Context, book *founding.Book) founding
 }
 
 // authenticAddressFiles returns the folder's address files that an active node has signed.
-func (s *syncCommand) authenticAddressFiles() []*addressFile {
+func (s *Run) authenticAddressFiles() []*addressFile {
 	files := slices.Clone(s.folder.addressFiles)
 	return slices.DeleteFunc(files, func(file *addressFile) bool { return !s.ledger.isAuthentic(file) })
 }
 
 // claimedAddresses returns the distinct addresses that the node's organisation has published for it, and those that
 // other organisations have.
-func (s *syncCommand) claimedAddresses(node founding.Registered,
+func (s *Run) claimedAddresses(node founding.Registered,
 	files []*addressFile) (byOwner, byOthers []founding.Node) {
 	add := func(list []founding.Node, address, raftAddress string) []founding.Node {
 		claim := founding.Node{ID: node.ID, Organisation: node.Organisation, Address: address, RaftAddress: raftAddress}
@@ -107,7 +107,7 @@ func (s *syncCommand) claimedAddresses(node founding.Registered,
 
 // moveOf returns the new address of another organisation's node, if any. Old files stay valid, so a node moves only
 // if it is silent at its known address, and proves its key at a claimed one.
-func (s *syncCommand) moveOf(ctx context.Context, known founding.Node, claims []founding.Node) []founding.PlannedNode {
+func (s *Run) moveOf(ctx context.Context, known founding.Node, claims []founding.Node) []founding.PlannedNode {
 	claims = slices.DeleteFunc(claims, func(claim founding.Node) bool { return claim.Address == known.Address })
 	if len(claims) == 0 || s.dir.hasNode(known.ID) || s.answers(ctx, known) {
 		return nil
@@ -121,7 +121,7 @@ func (s *syncCommand) moveOf(ctx context.Context, known founding.Node, claims []
 }
 
 // occupantOf returns the one of nodes that has an address of placed, unless it has ended or is gone.
-func (s *syncCommand) occupantOf(placed founding.Node, nodes []founding.Node, gone []string) (founding.Node, bool) {
+func (s *Run) occupantOf(placed founding.Node, nodes []founding.Node, gone []string) (founding.Node, bool) {
 	for _, node := range nodes {
 		registered, _ := s.ledger.node(node.ID)
 		if hasAddress(node, placed.Address, placed.RaftAddress) && !registered.Ended && !slices.Contains(gone, node.ID) {
@@ -136,19 +136,19 @@ func hasAddress(node founding.Node, address, raftAddress string) bool {
 }
 
 // isOlder reports whether a registered node was registered before another, which may not be registered yet.
-func (s *syncCommand) isOlder(id, otherID string) bool {
+func (s *Run) isOlder(id, otherID string) bool {
 	other := s.ledger.states[otherID]
 	return other == nil || s.ledger.states[id].GetRegistrationIndex() < other.GetRegistrationIndex()
 }
 
 // answers reports whether node proves its registered key at its address.
-func (s *syncCommand) answers(ctx context.Context, node founding.Node) bool {
+func (s *Run) answers(ctx context.Context, node founding.Node) bool {
 	registered, ok := s.ledger.node(node.ID)
-	return ok && node.Address != "" && provesKey(ctx, &s.target, node.Address, registered.SPKI)
+	return ok && node.Address != "" && s.desk.Nodes.Answers(ctx, node.Address, registered.SPKI)
 }
 
 // unawareOf returns the other organisations that have published no address file that lists a node.
-func (s *syncCommand) unawareOf(nodeID string) []string {
+func (s *Run) unawareOf(nodeID string) []string {
 	aware := map[string]bool{s.dir.organisation(): true}
 	for _, file := range s.authenticAddressFiles() {
 		if _, err := file.Book.Node(nodeID); err == nil {

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
@@ -32,14 +31,9 @@ type ledgerView struct {
 	states     map[string]*statev1.Node // by node id
 }
 
-// readLedgerView extends the trust bundle of target's directory, and reads the certified ledger.
-func readLedgerView(ctx context.Context, target *base.Target) (*ledgerView, error) {
-	// The snapshot is read first, so that the list of nodes is no older.
-	snapshot, err := target.Certified(ctx, "")
-	if err != nil {
-		return nil, err
-	}
-	registered, err := askLedger(ctx, target)
+// readLedgerView extends the trust bundle of source's directory, and reads the certified ledger.
+func readLedgerView(ctx context.Context, source Ledger) (*ledgerView, error) {
+	snapshot, registered, err := source.Read(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +53,7 @@ func readLedgerView(ctx context.Context, target *base.Target) (*ledgerView, erro
 
 // readLedgerViewAt is like readLedgerView, but asks the replicas of an address file without presenting a key. It
 // fails unless the ledger, checked against trusted, shows that the file is authentic.
-func (s *syncCommand) readLedgerViewAt(ctx context.Context, file *addressFile,
+func (s *Run) readLedgerViewAt(ctx context.Context, file *addressFile,
 	trusted *trust.Bundle) (*ledgerView, error) {
 	dir, err := os.MkdirTemp("", "lacre-sync")
 	if err != nil {
@@ -75,7 +69,7 @@ func (s *syncCommand) readLedgerViewAt(ctx context.Context, file *addressFile,
 			return nil, err
 		}
 	}
-	view, err := readLedgerView(ctx, &base.Target{Dir: dir, Patience: s.target.Patience})
+	view, err := readLedgerView(ctx, s.desk.Ledger.At(dir))
 	if err != nil {
 		return nil, err
 	}
@@ -199,14 +193,14 @@ const rereadEvery = 200 * time.Millisecond
 
 // rereadUntil reads the ledger until recorded returns true. The replica that answers may be behind the one that
 // accepted a submission.
-func (s *syncCommand) rereadUntil(ctx context.Context, recorded func() bool) error {
-	limit, err := s.target.Limit()
+func (s *Run) rereadUntil(ctx context.Context, recorded func() bool) error {
+	limit, err := s.desk.Ledger.Limit()
 	if err != nil {
 		return err
 	}
 	deadline := time.Now().Add(limit)
 	for {
-		view, err := readLedgerView(ctx, &s.target)
+		view, err := readLedgerView(ctx, s.desk.Ledger)
 		if err != nil {
 			return err
 		}
@@ -225,23 +219,23 @@ func (s *syncCommand) rereadUntil(ctx context.Context, recorded func() bool) err
 
 // submitNodeStatements submits the folder's pending registrations and revocations of any organisation. A new machine
 // cannot submit its own if the network has lost its approval service, but any replica can.
-func (s *syncCommand) submitNodeStatements(ctx context.Context) error {
+func (s *Run) submitNodeStatements(ctx context.Context) error {
 	var submitted []*nodeStatement
 	for _, n := range s.folder.nodeStatements {
 		if !s.ledger.isPending(n) {
 			continue
 		}
-		_, err := submitAsNode(ctx, &s.target, n.signed)
+		err := s.desk.Ledger.SubmitToReplica(ctx, n.signed)
 		if err != nil {
-			_, err = s.target.Desk(nil).Submit(ctx, n.signed)
+			err = s.desk.Ledger.Submit(ctx, n.signed)
 		}
 		if err == nil {
-			s.app.Say("submitted %s", n)
+			s.user.Say("submitted %s", n)
 			submitted = append(submitted, n)
 			continue
 		}
-		s.app.Say("%s was not submitted: %v", n, err)
-		if base.Unreached(err) {
+		s.user.Say("%s was not submitted: %v", n, err)
+		if s.desk.Ledger.Unreached(err) {
 			break
 		}
 	}

@@ -11,7 +11,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -34,7 +33,7 @@ type nodeMessage interface {
 }
 
 // advanceNodes signs and submits the registrations and revocations that are due, and awaits what the plan still needs.
-func (s *syncCommand) advanceNodes(ctx context.Context) error {
+func (s *Run) advanceNodes(ctx context.Context) error {
 	registrations, err := s.dueRegistrations()
 	if err != nil {
 		return err
@@ -64,7 +63,7 @@ func (s *syncCommand) advanceNodes(ctx context.Context) error {
 }
 
 // needsStatement reports whether the ledger still lacks something that the plan has for node.
-func (s *syncCommand) needsStatement(node plannedNode) bool {
+func (s *Run) needsStatement(node plannedNode) bool {
 	_, registered := s.ledger.node(node.ID)
 	isRevocable := func(old founding.Node) bool { return s.ledger.isRevocable(old.ID) }
 	replacing := s.ledger.isActive(node.ID) && slices.ContainsFunc(node.Replaces, isRevocable)
@@ -72,7 +71,7 @@ func (s *syncCommand) needsStatement(node plannedNode) bool {
 }
 
 // dueRegistrations returns the registrations to sign. It creates the data directory of each new replica.
-func (s *syncCommand) dueRegistrations() ([]nodeMessage, error) {
+func (s *Run) dueRegistrations() ([]nodeMessage, error) {
 	var due []nodeMessage
 	for _, node := range s.plan.Nodes {
 		_, registered := s.ledger.node(node.ID)
@@ -85,9 +84,9 @@ func (s *syncCommand) dueRegistrations() ([]nodeMessage, error) {
 		}
 		registration.Header = s.nextHeader(node.ID)
 		if registered {
-			s.app.Say("the network has changed since %s was registered, so it must be registered again", node.ID)
+			s.user.Say("the network has changed since %s was registered, so it must be registered again", node.ID)
 			registration.TlsSpki = s.ledger.states[node.ID].GetTlsSpki()
-		} else if err := joinLedger(s.dir.path, node.MemberNode, s.ledger.Config.NetworkID); err != nil {
+		} else if err := JoinLedger(s.dir.path, node.MemberNode, s.ledger.Config.NetworkID); err != nil {
 			return nil, err
 		}
 		due = append(due, registration)
@@ -96,7 +95,7 @@ func (s *syncCommand) dueRegistrations() ([]nodeMessage, error) {
 }
 
 // nextHeader returns the header of the next statement about a node.
-func (s *syncCommand) nextHeader(nodeID string) *recordv1.StatementHeader {
+func (s *Run) nextHeader(nodeID string) *recordv1.StatementHeader {
 	last := s.ledger.states[nodeID].GetLast()
 	return &recordv1.StatementHeader{
 		NetworkId:        s.ledger.Config.NetworkID.Bytes(),
@@ -108,12 +107,12 @@ func (s *syncCommand) nextHeader(nodeID string) *recordv1.StatementHeader {
 }
 
 // isMember reports whether the configuration in force has the organisation.
-func (s *syncCommand) isMember() bool {
+func (s *Run) isMember() bool {
 	return s.ledger.Config.Organisation(s.dir.organisation()) != nil
 }
 
 // hasSignedStatement reports whether a statement about one of the organisation's nodes only needs to be submitted.
-func (s *syncCommand) hasSignedStatement(nodeID string) bool {
+func (s *Run) hasSignedStatement(nodeID string) bool {
 	if !s.isMember() { // the ledger cannot check the registrations yet, and they are all signed together
 		return len(s.plan.Statements) > 0
 	}
@@ -123,7 +122,7 @@ func (s *syncCommand) hasSignedStatement(nodeID string) bool {
 }
 
 // signNodeStatements shows statements and, if the user agrees, signs, stores and publishes them.
-func (s *syncCommand) signNodeStatements(ctx context.Context, messages []nodeMessage) error {
+func (s *Run) signNodeStatements(ctx context.Context, messages []nodeMessage) error {
 	if len(messages) == 0 {
 		return nil
 	}
@@ -133,7 +132,7 @@ func (s *syncCommand) signNodeStatements(ctx context.Context, messages []nodeMes
 		if err != nil {
 			return err
 		}
-		s.app.Say("%s", strings.TrimSpace(drafting.Brief(ctx, draft, nil)))
+		s.user.Say("%s", strings.TrimSpace(drafting.Brief(ctx, draft, nil)))
 		drafts = append(drafts, draft)
 	}
 	agreed, err := s.askToSign()
@@ -157,7 +156,7 @@ func (s *syncCommand) signNodeStatements(ctx context.Context, messages []nodeMes
 }
 
 // draftNodeStatement returns a statement that lacks only the signature of the root key.
-func (s *syncCommand) draftNodeStatement(message nodeMessage) (*envelope.Envelope, error) {
+func (s *Run) draftNodeStatement(message nodeMessage) (*envelope.Envelope, error) {
 	_, draft, err := statement.NewDraft(message)
 	if err != nil {
 		return nil, err
@@ -175,12 +174,12 @@ func (s *syncCommand) draftNodeStatement(message nodeMessage) (*envelope.Envelop
 
 // askToSign reports whether the user agrees to sign what this run has drafted and shown. Such a draft has not been in
 // the folder, so there is no fingerprint to compare.
-func (s *syncCommand) askToSign() (bool, error) {
-	if keys := s.givenKeysOrRoot(); len(keys.Keys)+len(keys.Programs) == 0 {
+func (s *Run) askToSign() (bool, error) {
+	if s.givenKeysOrRoot().isEmpty() {
 		s.await("your signature: give the root key with --key or --signer")
 		return false, nil
 	}
-	agreed, err := s.app.AskYes("To sign this for " + s.dir.organisation() + ", type yes:\n")
+	agreed, err := s.user.AskYes("To sign this for " + s.dir.organisation() + ", type yes:\n")
 	if !agreed {
 		s.await("your signature")
 	}
@@ -188,10 +187,9 @@ func (s *syncCommand) askToSign() (bool, error) {
 }
 
 // signWithRootKey signs drafts with the one of the given keys that is the organisation's root key.
-func (s *syncCommand) signWithRootKey(ctx context.Context, drafts []*envelope.Envelope) error {
+func (s *Run) signWithRootKey(ctx context.Context, drafts []*envelope.Envelope) error {
 	found := false
-	keys := s.givenKeysOrRoot()
-	err := keys.Each(ctx, s.app, func(name string, key crypto.Signer) error {
+	err := s.desk.Keys.Each(ctx, s.givenKeysOrRoot(), func(name string, key crypto.Signer) error {
 		public, err := statement.VerifierKey(key.Public())
 		if err != nil || !bytes.Equal(public.Bytes(), s.dir.rootKeyIn(s.ledger.Config)) {
 			return err
@@ -205,13 +203,13 @@ func (s *syncCommand) signWithRootKey(ctx context.Context, drafts []*envelope.En
 		return nil
 	})
 	if err == nil && !found {
-		return base.Usage("not signed: give the current root key of %s with --key or --signer", s.dir.organisation())
+		return usage("not signed: give the current root key of %s with --key or --signer", s.dir.organisation())
 	}
 	return err
 }
 
 // publishPlan publishes what the organisation has signed for its plan.
-func (s *syncCommand) publishPlan() error {
+func (s *Run) publishPlan() error {
 	for _, signed := range s.plan.Statements {
 		if err := s.folder.publish(s.dir.organisation()+"-node.dsse", signed); err != nil {
 			return err
@@ -224,7 +222,7 @@ func (s *syncCommand) publishPlan() error {
 }
 
 // awaitNodes awaits the other organisations that must submit or learn the planned nodes, and the nodes' start.
-func (s *syncCommand) awaitNodes(ctx context.Context) {
+func (s *Run) awaitNodes(ctx context.Context) {
 	if !s.isMember() {
 		return // the change that adds the organisation is awaited
 	}

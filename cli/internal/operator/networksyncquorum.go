@@ -21,7 +21,7 @@ import (
 // draftQuorumChange drafts and signs the change that adds the planned replicas to the quorum, and removes those that
 // they replace. It does so only once they follow the ledger, because nothing is recorded after such a change until a
 // quorum of the new configuration has certified it. It returns nil if it has signed nothing.
-func (s *syncCommand) draftQuorumChange(ctx context.Context, inForce *signers.Basis,
+func (s *Run) draftQuorumChange(ctx context.Context, inForce *signers.Basis,
 	pending []*envelope.Envelope) (*envelope.Envelope, error) {
 	var order change.Order
 	for _, node := range s.plan.Nodes {
@@ -57,9 +57,8 @@ func (s *syncCommand) draftQuorumChange(ctx context.Context, inForce *signers.Ba
 	if err != nil {
 		return nil, err
 	}
-	causes, err := lossesOnLedger(ctx, &s.target, inForce.Config, config)
-	warnOfLoss(s.app, causes, err)
-	if err := showChange(ctx, s.app, draft, s.ledger.Basis, ""); err != nil {
+	s.desk.Display.Losses(ctx, inForce.Config, config)
+	if err := s.desk.Display.Change(ctx, draft, s.ledger.Basis); err != nil {
 		return nil, err
 	}
 	agreed, err := s.askToSign()
@@ -70,12 +69,12 @@ func (s *syncCommand) draftQuorumChange(ctx context.Context, inForce *signers.Ba
 }
 
 // signOwnChange signs, stores and publishes a change that this run has drafted.
-func (s *syncCommand) signOwnChange(ctx context.Context, inForce *signers.Basis, draft *envelope.Envelope) error {
+func (s *Run) signOwnChange(ctx context.Context, inForce *signers.Basis, draft *envelope.Envelope) error {
 	keys, _, err := s.keysFor(inForce, draft)
 	if err != nil {
 		return err
 	}
-	if err := keys.Sign(ctx, s.app, inForce, draft); err != nil {
+	if err := s.signWith(ctx, keys, inForce, draft); err != nil {
 		return err
 	}
 	s.plan.Change, err = draft.Encode()
@@ -89,14 +88,14 @@ func (s *syncCommand) signOwnChange(ctx context.Context, inForce *signers.Basis,
 }
 
 // isOwnChange reports whether the organisation drafted a change itself, according to its directory.
-func (s *syncCommand) isOwnChange(e *envelope.Envelope) bool {
+func (s *Run) isOwnChange(e *envelope.Envelope) bool {
 	own, err := statement.ParseDraft(s.plan.Change)
 	return err == nil && own.Digest() == e.Digest()
 }
 
 // canAdd reports whether a pending change makes another draft for node unnecessary. A member must have signed the
 // change, it must swap the replicas as planned, and any other replica that it adds must still run.
-func (s *syncCommand) canAdd(ctx context.Context, e *envelope.Envelope, node plannedNode, inForce *signers.Basis) bool {
+func (s *Run) canAdd(ctx context.Context, e *envelope.Envelope, node plannedNode, inForce *signers.Basis) bool {
 	message, _ := drafting.ConfigurationOf(e) // pendingChanges has checked the change
 	next := &state.Config{Message: message}
 	stays := func(old founding.Node) bool { return next.Replica(old.ID) != nil }
@@ -118,7 +117,7 @@ func (s *syncCommand) canAdd(ctx context.Context, e *envelope.Envelope, node pla
 
 // otherCandidates returns one replica that follows the ledger for each other organisation that has none in the quorum.
 // After a recovery, one change can then add all new replicas. Their organisations agree by signing with their keys.
-func (s *syncCommand) otherCandidates(ctx context.Context) []*founding.Member {
+func (s *Run) otherCandidates(ctx context.Context) []*founding.Member {
 	represented := map[string]bool{s.dir.organisation(): true}
 	for _, replica := range s.ledger.Config.Message.GetReplicas() {
 		represented[replica.GetOrganisation()] = true
@@ -148,7 +147,7 @@ func memberWith(organisation string, node founding.MemberNode) *founding.Member 
 const startWithin = 5 * time.Second
 
 // waitUntilFollowing waits, at most for --timeout, until a running replica follows the ledger.
-func (s *syncCommand) waitUntilFollowing(ctx context.Context, replica founding.MemberNode) error {
+func (s *Run) waitUntilFollowing(ctx context.Context, replica founding.MemberNode) error {
 	network, err := netdir.Load(s.dir.path)
 	if err != nil {
 		return err
@@ -163,13 +162,13 @@ func (s *syncCommand) waitUntilFollowing(ctx context.Context, replica founding.M
 			return fmt.Errorf("it does not answer at %s", node.Address)
 		}
 	}
-	limit, err := s.target.Limit()
+	limit, err := s.desk.Ledger.Limit()
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	if network.WaitAble(ctx, node.ID) != nil {
+	if s.desk.Nodes.WaitReady(ctx, node.ID) != nil {
 		return fmt.Errorf("it is not ready after %s; \"lacre doctor --details\" shows its progress", limit)
 	}
 	return nil

@@ -9,10 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/internal/remedy"
@@ -31,38 +29,32 @@ import (
 // noneLost is the value of --lost for replicas that are split.
 const noneLost = "none"
 
-// recoveryFlags are the flags of `network sync` for a recovery.
-type recoveryFlags struct {
-	lost     []string // nil unless --lost is given
-	leaveOut []string
-	rejoin   bool
+// A RecoveryRequest is what the user asks of [Run.Recover].
+type RecoveryRequest struct {
+	// Lost has the ids of the lost replicas, or only the word "none".
+	Lost []string
+	// LeaveOut has the ids of the survivors that the recovery removes.
+	LeaveOut []string
+	// Rejoin allows a survivor whose newest block differs to move its data aside.
+	Rejoin bool
+	// Fingerprint chooses the draft to sign. If it is empty, the user is asked when a signature is due.
+	Fingerprint string
 }
 
-func (r *recoveryFlags) declare(c *cobra.Command) {
-	f := c.Flags()
-	f.StringSliceVar(&r.lost, "lost", nil, "recover without these replicas: `ID,ID`, or none")
-	f.StringSliceVar(&r.leaveOut, "leave-out", nil, "surviving replicas that the recovery removes: `ID,ID`")
-	f.BoolVar(&r.rejoin, "rejoin", false, "if your replica's newest block differs, move its data aside")
-	base.Rare(c, "leave-out", "rejoin")
-	base.OnlyWith(c, "lost", "leave-out", "rejoin")
-}
-
-func (r *recoveryFlags) isRequested() bool { return r.lost != nil }
-
-// removal returns the replicas that the flags name.
-func (r *recoveryFlags) removal() (removal, error) {
+// removal returns the replicas that the request names.
+func (r RecoveryRequest) removal() (removal, error) {
 	named := removal{
-		Lost:    slices.Compact(slices.Sorted(slices.Values(r.lost))),
-		LeftOut: slices.Compact(slices.Sorted(slices.Values(r.leaveOut))),
+		Lost:    slices.Compact(slices.Sorted(slices.Values(r.Lost))),
+		LeftOut: slices.Compact(slices.Sorted(slices.Values(r.LeaveOut))),
 	}
 	if slices.Equal(named.Lost, []string{noneLost}) {
 		named.Lost = nil
 	} else if len(named.Lost) == 0 || slices.Contains(named.Lost, "") || slices.Contains(named.Lost, noneLost) {
-		return removal{}, base.Usage("give --lost either the ids of the lost replicas, or the word none")
+		return removal{}, usage("give --lost either the ids of the lost replicas, or the word none")
 	}
 	for _, id := range named.LeftOut {
 		if slices.Contains(named.Lost, id) {
-			return removal{}, base.Usage("--leave-out is for survivors, but --lost names %s too: name it once", id)
+			return removal{}, usage("--leave-out is for survivors, but --lost names %s too: name it once", id)
 		}
 	}
 	return named, nil
@@ -70,8 +62,9 @@ func (r *recoveryFlags) removal() (removal, error) {
 
 // A recoveryRun is one run of `network sync --lost`.
 type recoveryRun struct {
-	*syncCommand
-	named removal // what this organisation agrees to
+	*Run
+	request RecoveryRequest
+	named   removal // what this organisation agrees to
 
 	before  *signers.Basis          // the configuration that the recovery replaces
 	own     *localReplica           // nil unless the directory has a surviving replica
@@ -79,22 +72,18 @@ type recoveryRun struct {
 	locks   map[string]verifiedLock // the newest lock of each survivor
 }
 
-func (s *syncCommand) runRecovery(ctx context.Context) error {
-	if s.isDrafting() {
-		return base.Usage("--organisations founds a network, and --lost recovers one: give only one of them")
-	}
-	named, err := s.recovery.removal()
+// Recover takes the next steps of a recovery. If the survivors' locks forbid one, the error is a
+// [recovery.RefusedError].
+func (s *Run) Recover(ctx context.Context, request RecoveryRequest) error {
+	named, err := request.removal()
 	if err != nil {
 		return err
 	}
-	r := &recoveryRun{syncCommand: s, named: named}
+	r := &recoveryRun{Run: s, request: request, named: named}
 	if err := r.advance(ctx); err != nil {
 		return err
 	}
-	if err := s.folder.publishAddresses(s.dir); err != nil { // the new machines will need them
-		return err
-	}
-	return s.reportAwaited()
+	return s.folder.publishAddresses(s.dir) // the new machines will need them
 }
 
 func (r *recoveryRun) advance(ctx context.Context) error {
@@ -121,7 +110,7 @@ func (r *recoveryRun) advance(ctx context.Context) error {
 	}
 
 	if final := r.findFinal(); final != nil {
-		if r.fingerprint != "" && !isFingerprintOf(r.fingerprint, final.digest()) {
+		if r.request.Fingerprint != "" && !isFingerprintOf(r.request.Fingerprint, final.digest()) {
 			return &drafting.MismatchError{Err: errors.New("nothing was done: the folder has a complete recovery " +
 				"with another fingerprint; check the 40 digits with the drafter")}
 		}
@@ -132,7 +121,7 @@ func (r *recoveryRun) advance(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if ownDraft != nil && r.fingerprint == "" {
+	if ownDraft != nil && r.request.Fingerprint == "" {
 		err = r.confirmAndSign(ctx, ownDraft)
 	} else {
 		err = r.chooseAndSign(ctx)
@@ -151,7 +140,7 @@ func (r *recoveryRun) findBasis(replicas []*localReplica) error {
 		return err
 	}
 	if saved == nil {
-		return base.Usage("%s has no genesis file: copy it from another organisation, and compare its SHA-256",
+		return usage("%s has no genesis file: copy it from another organisation, and compare its SHA-256",
 			r.dir.path)
 	}
 	r.own, err = findSurvivor(replicas, saved.Config)
@@ -181,7 +170,7 @@ func (r *recoveryRun) publishLock(ctx context.Context) (err error) {
 	if r.own == nil {
 		return nil
 	}
-	r.ownLock, err = lockReplica(r.app, r.own.config, "name it in --lost")
+	r.ownLock, err = LockReplica(r.user, r.own.config, "name it in --lost")
 	if err != nil {
 		return err
 	}
@@ -259,11 +248,11 @@ func (r *recoveryRun) draftIfDue(ctx context.Context) (*proposal, error) {
 	drafted, file, err := r.draft(ctx)
 	if _, refused := errors.AsType[*recovery.RefusedError](err); refused {
 		if len(r.agreedDrafts()) > 0 { // another survivor has followed the remedy
-			r.app.Say("warning: this replica cannot draft: %v", err)
+			r.user.Say("warning: this replica cannot draft: %v", err)
 			return nil, nil
 		}
-		return nil, &base.ExitError{Code: base.ExitRefuted, Err: remedy.With(err,
-			`run "lacre recovery draft" on a replica that has the block, with --out in the shared folder`)}
+		return nil, remedy.With(err,
+			`run "lacre recovery draft" on a replica that has the block, with --out in the shared folder`)
 	}
 	if err != nil {
 		return nil, err
@@ -275,10 +264,10 @@ func (r *recoveryRun) draftIfDue(ctx context.Context) (*proposal, error) {
 	if err := r.folder.publish("recovery.json", file); err != nil {
 		return nil, err
 	}
-	if err := r.app.Print(nil, drafted.String()); err != nil {
+	if err := r.user.Print(nil, drafted.String()); err != nil {
 		return nil, err
 	}
-	announceFingerprint(r.app, unsigned.Digest())
+	AnnounceFingerprint(r.user, unsigned.Digest())
 	for _, p := range r.agreedDrafts() {
 		if p.digest() == unsigned.Digest() {
 			return p, nil // it has the signatures from the folder
@@ -289,7 +278,7 @@ func (r *recoveryRun) draftIfDue(ctx context.Context) (*proposal, error) {
 
 // draft returns the recovery from r.locks, and its file. The file is the stored one unless the recovery has changed.
 func (r *recoveryRun) draft(ctx context.Context) (*recovery.Recovery, []byte, error) {
-	archive, err := r.own.openArchive(r.app)
+	archive, err := r.own.openArchive(r.user)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -309,7 +298,7 @@ func (r *recoveryRun) draft(ctx context.Context) (*recovery.Recovery, []byte, er
 	if file != nil || err != nil {
 		return drafted, file, err
 	}
-	notes, err := notesOfDraft(ctx, r.app, archive, drafted)
+	notes, err := NotesOfDraft(ctx, r.user, archive, drafted)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -328,12 +317,12 @@ func (r *recoveryRun) confirmAndSign(ctx context.Context, p *proposal) error {
 	if err := r.show(ctx, p); err != nil {
 		return err
 	}
-	answer, err := r.app.Ask("To sign your draft, type yes:\n")
+	answer, err := r.user.Ask("To sign your draft, type yes:\n")
 	if err != nil {
 		return err
 	}
 	if answer != "yes" && !isFingerprintOf(answer, p.digest()) {
-		r.app.Say("not signed")
+		r.user.Say("not signed")
 		return nil
 	}
 	return r.sign(ctx, p)
@@ -342,11 +331,11 @@ func (r *recoveryRun) confirmAndSign(ctx context.Context, p *proposal) error {
 // chooseAndSign signs the draft whose fingerprint the signer enters, if any.
 func (r *recoveryRun) chooseAndSign(ctx context.Context) error {
 	drafts := r.currentDrafts()
-	if r.fingerprint == "" && !slices.ContainsFunc(drafts, r.isDue) {
+	if r.request.Fingerprint == "" && !slices.ContainsFunc(drafts, r.isDue) {
 		return nil
 	}
 	show := func(p *proposal) error { return r.show(ctx, p) }
-	p, err := chooseDraft(r.syncCommand, drafts, (*proposal).digest, show)
+	p, err := chooseDraft(r.user, r.request.Fingerprint, drafts, (*proposal).digest, show)
 	if p == nil || err != nil {
 		return err
 	}
@@ -364,21 +353,20 @@ func (r *recoveryRun) chooseAndSign(ctx context.Context) error {
 // show prints a draft, but not its digest.
 func (r *recoveryRun) show(ctx context.Context, p *proposal) error {
 	for _, id := range p.removal.LeftOut { // its keys do not sign, so nothing else shows that its lock is current
-		r.app.Say("warning: %s is left out; ask its owner whether it is stopped, and its newest block is %d",
+		r.user.Say("warning: %s is left out; ask its owner whether it is stopped, and its newest block is %d",
 			id, p.locks[id].GetHead().GetHeight())
 	}
-	return showChange(ctx, r.app, p.statement, r.before, "", r.folder.notesOf(p)...)
+	return r.desk.Display.Change(ctx, p.statement, r.before, r.folder.notesOf(p)...)
 }
 
 // isDue reports whether p lacks a signature that this run can add.
 func (r *recoveryRun) isDue(p *proposal) bool {
-	keys := r.dueKeys(p)
-	return len(keys.Keys)+len(keys.Programs) > 0
+	return !r.dueKeys(p).isEmpty()
 }
 
 // dueKeys returns the available keys whose signatures p lacks. A survivor can continue without its root key.
-func (r *recoveryRun) dueKeys(p *proposal) base.Signing {
-	var keys base.Signing
+func (r *recoveryRun) dueKeys(p *proposal) KeyList {
+	var keys KeyList
 	authorised := r.before.Keys(p.statement)
 	if lacksSignature(p.statement, authorised, r.before.Config.Organisation(r.dir.organisation()).GetRootKey()) {
 		keys = r.givenKeysOrRoot()
@@ -388,15 +376,14 @@ func (r *recoveryRun) dueKeys(p *proposal) base.Signing {
 	}
 	for path, public := range r.own.keysIn(p.config) {
 		if lacksSignature(p.statement, authorised, public) {
-			keys.Keys = slices.Concat(keys.Keys, []string{datadir.NextKeyFile(path)})
+			keys = keys.withFile(datadir.NextKeyFile(path))
 		}
 	}
 	return keys
 }
 
 func (r *recoveryRun) sign(ctx context.Context, p *proposal) error {
-	keys := r.dueKeys(p)
-	if err := keys.Sign(ctx, r.app, r.before, p.statement); err != nil {
+	if err := r.signWith(ctx, r.dueKeys(p), r.before, p.statement); err != nil {
 		return err
 	}
 	return r.folder.publishSigned("recovery-"+r.dir.organisation()+".dsse", p.statement)
@@ -431,7 +418,7 @@ func (r *recoveryRun) finishOrAwait() error {
 
 func (r *recoveryRun) awaitDraft() {
 	for _, p := range r.currentDrafts() {
-		r.app.Say("warning: a draft in the folder has %s, but you gave %s", p.removal, r.named)
+		r.user.Say("warning: a draft in the folder has %s, but you gave %s", p.removal, r.named)
 	}
 	if r.own == nil { // r.before may be too old to name the survivors
 		r.await("the draft of a survivor")
@@ -446,10 +433,10 @@ func (r *recoveryRun) awaitDraft() {
 		return
 	}
 	drafter := r.drafter()
-	r.app.Say("the recovery will continue from block %d, the newest, which %s has",
+	r.user.Say("the recovery will continue from block %d, the newest, which %s has",
 		drafter.GetHead().GetHeight(), drafter.GetNodeId())
 	if r.continues() && !proto.Equal(drafter.GetHead(), r.locks[r.own.config.NodeID].GetHead()) {
-		r.app.Say("your newest block differs from that of %s, so you will need --rejoin", drafter.GetNodeId())
+		r.user.Say("your newest block differs from that of %s, so you will need --rejoin", drafter.GetNodeId())
 	}
 	r.await("the draft of " + drafter.GetNodeId())
 }
@@ -465,7 +452,7 @@ func (r *recoveryRun) findFinal() *finalCopy {
 		if r.isCurrent(final.proposal) {
 			return final
 		}
-		r.app.Say("warning: ignored %q: a survivor has run since that recovery was signed. If another survivor has "+
+		r.user.Say("warning: ignored %q: a survivor has run since that recovery was signed. If another survivor has "+
 			"applied it, give that survivor's %s to \"lacre recovery apply\"", file.name, signedRecoveryFile)
 	}
 	return nil
@@ -474,7 +461,7 @@ func (r *recoveryRun) findFinal() *finalCopy {
 // conclude applies the final copy to the organisation's replica, if it has one that continues.
 func (r *recoveryRun) conclude(final *finalCopy) error {
 	if !r.continues() {
-		return r.app.Print(nil, "the recovery is fully signed; you have no replica to start\n")
+		return r.user.Print(nil, "the recovery is fully signed; you have no replica to start\n")
 	}
 	own := r.locks[r.own.config.NodeID].GetHead()
 	stored := &storedRecovery{
@@ -506,7 +493,7 @@ func (r *recoveryRun) resume(replicas []*localReplica) (bool, error) {
 	for _, local := range replicas {
 		switch {
 		case local.isHalfwayThrough(stored.config) && !isRepeat:
-			return true, base.Usage("%s has not finished the recovery with %s: repeat that command first",
+			return true, usage("%s has not finished the recovery with %s: repeat that command first",
 				local.config.NodeID, stored.Removal)
 		case local.isHalfwayThrough(stored.config):
 			return true, r.apply(local, stored)
@@ -514,7 +501,7 @@ func (r *recoveryRun) resume(replicas []*localReplica) (bool, error) {
 			if err := keepReplicaOwner(local.config); err != nil { // the earlier run may have been killed before this
 				return true, err
 			}
-			r.app.Say("this recovery was applied earlier; another one would begin by stopping the replica")
+			r.user.Say("this recovery was applied earlier; another one would begin by stopping the replica")
 			return true, r.reportApplied(local, stored)
 		}
 	}
@@ -523,7 +510,7 @@ func (r *recoveryRun) resume(replicas []*localReplica) (bool, error) {
 
 // beginsAnother reports whether the flags of an applied recovery now ask for a new one, as after a second split.
 func (r *recoveryRun) beginsAnother(local *localReplica, applied *storedRecovery) bool {
-	if local.openErr != nil || isFingerprintOf(r.fingerprint, applied.statement.Digest()) {
+	if local.openErr != nil || isFingerprintOf(r.request.Fingerprint, applied.statement.Digest()) {
 		return false
 	}
 	hasRunSince := local.height > applied.config.GetRecovery().GetHeight()+1
@@ -531,12 +518,12 @@ func (r *recoveryRun) beginsAnother(local *localReplica, applied *storedRecovery
 }
 
 func (r *recoveryRun) apply(local *localReplica, stored *storedRecovery) error {
-	if stored.Rejoins && !r.recovery.rejoin {
+	if stored.Rejoins && !r.request.Rejoin {
 		return remedy.With(fmt.Errorf("not applied: the recovery continues from a block %d that is not the newest "+
 			"block of %s", stored.config.GetRecovery().GetHeight(), local.config.NodeID),
 			"add --rejoin: the replica then moves its data aside, and fetches the ledger from the others")
 	}
-	if _, err := applyRecovery(local.config, stored.statement, stored.Rejoins); err != nil {
+	if _, err := ApplyRecovery(local.config, stored.statement, stored.Rejoins); err != nil {
 		return fmt.Errorf("%s: %w", local.config.DataDir, err)
 	}
 	return r.reportApplied(local, stored)
@@ -547,6 +534,6 @@ func (r *recoveryRun) reportApplied(local *localReplica, stored *storedRecovery)
 		NodeID string `json:"node_id"`
 		Height uint64 `json:"height"`
 	}{local.config.NodeID, stored.config.GetRecovery().GetHeight() + 1}
-	return r.app.Print(applied, fmt.Sprintf("%s has applied the recovery, which is block %d. Unless it runs, "+
+	return r.user.Print(applied, fmt.Sprintf("%s has applied the recovery, which is block %d. Unless it runs, "+
 		"start it:\n  systemctl start lacre-ledger@%[1]s\n", applied.NodeID, applied.Height))
 }

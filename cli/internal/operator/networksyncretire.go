@@ -10,23 +10,18 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/grpc"
-
-	"github.com/lacre-metrology/lacre/core/digest"
-	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/durable"
-	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/services/ingest"
 )
 
 // dueRevocations returns the revocations of the replaced nodes that the network no longer needs, and what
 // holds back the others.
-func (s *syncCommand) dueRevocations(ctx context.Context) (due []nodeMessage, obstacles []string, _ error) {
+func (s *Run) dueRevocations(ctx context.Context) (due []nodeMessage, obstacles []string, _ error) {
 	for _, node := range s.plan.Nodes {
 		if registered, _ := s.ledger.node(node.ID); registered.Ended {
 			continue // it replaces nothing any more
@@ -52,7 +47,7 @@ func (s *syncCommand) dueRevocations(ctx context.Context) (due []nodeMessage, ob
 }
 
 // obstacleToRetiring returns what must happen before old is revoked, or "".
-func (s *syncCommand) obstacleToRetiring(ctx context.Context, old founding.Node, successor plannedNode) string {
+func (s *Run) obstacleToRetiring(ctx context.Context, old founding.Node, successor plannedNode) string {
 	runsBeside := old.Role == recordv1.Role(successor.Role) && old.Address != successor.Address
 	switch {
 	case s.ledger.Config.Replica(old.ID) != nil:
@@ -60,7 +55,7 @@ func (s *syncCommand) obstacleToRetiring(ctx context.Context, old founding.Node,
 	case !s.ledger.isRevocable(old.ID):
 		return ""
 	case !s.answers(ctx, old):
-		s.app.Say("%s does not answer, so it counts as stopped or lost", old.ID)
+		s.user.Say("%s does not answer, so it counts as stopped or lost", old.ID)
 		return ""
 	case old.Role == recordv1.Role_ROLE_ENDORSER && runsBeside:
 		return s.obstacleToTakingOver(ctx, old, founding.Node{ID: successor.ID, Address: successor.Address})
@@ -72,7 +67,7 @@ func (s *syncCommand) obstacleToRetiring(ctx context.Context, old founding.Node,
 }
 
 // obstacleToTakingOver returns what an endorser lacks to do the work of a running one, or "".
-func (s *syncCommand) obstacleToTakingOver(ctx context.Context, old, successor founding.Node) string {
+func (s *Run) obstacleToTakingOver(ctx context.Context, old, successor founding.Node) string {
 	needed, err := s.modulesOf(ctx, old)
 	if err != nil {
 		return fmt.Sprintf("the list of the modules of %s (%v)", old.ID, err)
@@ -93,26 +88,13 @@ func (s *syncCommand) obstacleToTakingOver(ctx context.Context, old, successor f
 }
 
 // modulesOf returns the names of an endorser's modules, by digest.
-func (s *syncCommand) modulesOf(ctx context.Context, endorser founding.Node) (map[string]string, error) {
+func (s *Run) modulesOf(ctx context.Context, endorser founding.Node) (map[string]string, error) {
 	registered, _ := s.ledger.node(endorser.ID)
-	key, err := digest.Parse(registered.SPKI)
-	if err != nil {
-		return nil, err
-	}
-	modules := make(map[string]string)
-	list := func(ctx context.Context, connection grpc.ClientConnInterface) error {
-		client := computev1.NewComputeServiceClient(connection)
-		response, err := client.ListAlgorithms(ctx, &computev1.ListAlgorithmsRequest{})
-		for _, module := range response.GetAlgorithms() {
-			modules[string(module.GetAlgorithm())] = module.GetName()
-		}
-		return err
-	}
-	return modules, s.target.CallAt(ctx, endorser.Address, identity.SPKI(key), nil, list)
+	return s.desk.Nodes.Modules(ctx, endorser.Address, registered.SPKI)
 }
 
 // handOverEvidence moves the evidence of a stopped gateway of this machine to its successor. It is the only copy.
-func (s *syncCommand) handOverEvidence(ctx context.Context, old founding.Node, successor plannedNode) error {
+func (s *Run) handOverEvidence(ctx context.Context, old founding.Node, successor plannedNode) error {
 	if old.Role != recordv1.Role_ROLE_GATEWAY || old.Role != recordv1.Role(successor.Role) || !s.dir.hasNode(old.ID) {
 		return nil
 	}
@@ -142,6 +124,6 @@ func (s *syncCommand) handOverEvidence(ctx context.Context, old founding.Node, s
 		return remedy.With(fmt.Errorf("the evidence of %s was not moved: %w", old.ID, err),
 			"stop both gateways, move its files to the store of "+successor.ID+", and remove the old directory")
 	}
-	s.app.Say("moved the evidence of %s to %s", old.ID, to)
+	s.user.Say("moved the evidence of %s to %s", old.ID, to)
 	return errors.Join(durable.SyncDir(filepath.Dir(to)), durable.SyncDir(filepath.Dir(from)))
 }

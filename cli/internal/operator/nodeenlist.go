@@ -5,7 +5,6 @@ import (
 	"crypto"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -24,7 +23,6 @@ import (
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/identity"
-	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 
 // enlist implements `node new --enlist`: it creates the ledger of each new replica, registers the new nodes, and
@@ -40,7 +38,7 @@ func enlist(ctx context.Context, a *base.App, dir string, root crypto.Signer, ad
 		return err
 	}
 	for _, m := range added {
-		if err := joinLedger(dir, m.Nodes[0], networkID); err != nil {
+		if err := JoinLedger(dir, m.Nodes[0], networkID); err != nil {
 			return err
 		}
 	}
@@ -80,21 +78,6 @@ func enlist(ctx context.Context, a *base.App, dir string, root crypto.Signer, ad
 		if err != nil { // the new nodes work without it
 			a.Say("warning: %s was not revoked: %v; run \"lacre node revoke %[1]s\" unless it has ended", id, err)
 		}
-	}
-	return nil
-}
-
-// joinLedger creates the data directory of a new node in dir, if the node is a replica and has none.
-func joinLedger(dir string, node founding.MemberNode, networkID digest.Digest) error {
-	if recordv1.Role(node.Role) != recordv1.Role_ROLE_REPLICA {
-		return nil
-	}
-	c, err := loadReplica(founding.ConfigPath(dir, node.ID))
-	if err == nil {
-		err = datadir.Join(c, networkID, slog.New(slog.DiscardHandler))
-	}
-	if err != nil && !errors.Is(err, datadir.ErrInitialised) {
-		return fmt.Errorf("the ledger of %s: %w", node.ID, err)
 	}
 	return nil
 }

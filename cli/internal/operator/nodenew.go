@@ -149,6 +149,31 @@ func runNodeNew(ctx context.Context, a *base.App, order *nodeNew, dir string) er
 	})
 }
 
+// runWithFolder implements `node new --folder`.
+func (order *nodeNew) runWithFolder(ctx context.Context, a *base.App, dir string, nodes []founding.PlannedNode) error {
+	if err := order.key.Check(); err != nil {
+		return err
+	}
+	run, err := Open(newSyncDesk(a, &base.Target{Dir: dir}, order.folder, order.key.Signing()))
+	if err != nil {
+		return err
+	}
+	err = run.AddNodes(ctx, NodeRequest{
+		Nodes:      nodes,
+		Replaces:   order.replaces,
+		Medium:     order.medium,
+		Passphrase: a.Passphrases(order.key.PassphraseFile),
+		Equip: func(member *founding.Member, memberFile string, displaced []string) error {
+			return equip(a, order, dir, member, memberFile, displaced)
+		},
+	})
+	if err != nil {
+		return err
+	}
+	a.Say("continue with \"lacre network sync %s --folder %s\"", dir, order.folder)
+	return reportAwaited(a, run.Awaited())
+}
+
 // update brings the directory up to date before any key is made. It returns the replaced nodes that the address book
 // still lists. firstID is the id of the first new node.
 func (order *nodeNew) update(ctx context.Context, a *base.App, dir, firstID string) (listed []string, err error) {

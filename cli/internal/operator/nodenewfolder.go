@@ -6,40 +6,46 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
 
-// runWithFolder implements `node new --folder`. It creates the nodes, adds them to the organisation's nodePlan, and
-// takes the plan's first step. `network sync` takes the others.
-func (order *nodeNew) runWithFolder(ctx context.Context, a *base.App, dir string, nodes []founding.PlannedNode) error {
-	if err := order.key.Check(); err != nil {
-		return err
-	}
-	s := &syncCommand{app: a, target: base.Target{Dir: dir}, folderPath: order.folder, keys: order.key.Signing()}
-	if err := s.open(); err != nil {
-		return err
-	}
+// A NodeRequest is what the user asks of [Run.AddNodes].
+type NodeRequest struct {
+	Nodes []founding.PlannedNode
+	// Replaces has the ids of the nodes that the new ones replace.
+	Replaces []string
+	// Medium, if not empty, is the path of a medium with the key of the organisation's CA.
+	Medium string
+	// Passphrase returns the passphrase of that key.
+	Passphrase func(keyFile string) (string, error)
+	// Equip writes the configuration of a new node, and shows the node. It removes the nodes whose ids are in displaced
+	// from the address book.
+	Equip func(member *founding.Member, memberFile string, displaced []string) error
+}
+
+// AddNodes creates nodes with the root key that the user has named, adds them to the organisation's plan, and takes
+// the plan's first step. [Run.Sync] takes the others.
+func (s *Run) AddNodes(ctx context.Context, request NodeRequest) error {
 	if !s.dir.hasNetwork() {
-		return base.Usage("--folder needs a directory that has joined a network: give --medium")
+		return usage("--folder needs a directory that has joined a network: give --medium")
 	}
 	if err := s.findNetwork(ctx); err != nil {
 		return err
 	}
-	replaced, err := s.pairWithReplaced(nodes, order.replaces)
+	replaced, err := s.pairWithReplaced(request.Nodes, request.Replaces)
 	if err != nil {
 		return err
 	}
 
 	keys := founding.Offline{
-		Passphrase: a.Passphrases(order.key.PassphraseFile),
-		Medium:     order.medium,
+		Passphrase: request.Passphrase,
+		Medium:     request.Medium,
 		InForce:    s.ledger.Config.Message,
 	}
-	err = order.key.Use(ctx, a, func(root crypto.Signer) error {
+	err = s.desk.Keys.Each(ctx, s.desk.Keys.Given(), func(_ string, root crypto.Signer) error {
 		keys.Root = root
-		for _, node := range nodes {
-			member, path, err := keys.AddNode(dir, node, time.Now())
+		for _, node := range request.Nodes {
+			member, path, err := keys.AddNode(s.dir.path, node, time.Now())
 			if err != nil {
 				return err
 			}
@@ -48,7 +54,7 @@ func (order *nodeNew) runWithFolder(ctx context.Context, a *base.App, dir string
 			if err := s.dir.writePlan(s.plan); err != nil {
 				return err
 			}
-			if err := equip(a, order, dir, member, path, displacedBy(node, replaced[node.ID])); err != nil {
+			if err := request.Equip(member, path, displacedBy(node, replaced[node.ID])); err != nil {
 				return err
 			}
 		}
@@ -64,27 +70,23 @@ func (order *nodeNew) runWithFolder(ctx context.Context, a *base.App, dir string
 	if err := s.advanceNodes(ctx); err != nil {
 		return err
 	}
-	if err := s.updateDirectory(ctx); err != nil {
-		return err
-	}
-	a.Say("continue with \"lacre network sync %s --folder %s\"", dir, order.folder)
-	return s.reportAwaited()
+	return s.updateDirectory(ctx)
 }
 
 // pairWithReplaced returns the nodes that each new node replaces, by the new node's id. A replaced node goes to the new
 // node with its address, or else to the first with its role.
-func (s *syncCommand) pairWithReplaced(nodes []founding.PlannedNode,
+func (s *Run) pairWithReplaced(nodes []founding.PlannedNode,
 	replacedIDs []string) (map[string][]founding.Node, error) {
 	for _, node := range nodes {
 		if _, used := s.ledger.node(node.ID); used && !s.dir.hasNode(node.ID) {
-			return nil, base.Usage("the ledger already has a node %s: choose another id", node.ID)
+			return nil, usage("the ledger already has a node %s: choose another id", node.ID)
 		}
 	}
 	pairs := make(map[string][]founding.Node)
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(replacedIDs))) {
 		registered, _ := s.ledger.node(id)
 		if registered.Organisation != s.dir.organisation() {
-			return nil, base.Usage("--replaces: %s has no node %q; \"lacre node list\" shows its nodes",
+			return nil, usage("--replaces: %s has no node %q; \"lacre node list\" shows its nodes",
 				s.dir.organisation(), id)
 		}
 		old, err := s.learnt.Book.Node(id)
@@ -98,7 +100,7 @@ func (s *syncCommand) pairWithReplaced(nodes []founding.PlannedNode,
 			i = slices.IndexFunc(nodes, func(n founding.PlannedNode) bool { return n.Role == old.Role })
 		}
 		if i < 0 || nodes[i].ID == id {
-			return nil, base.Usage(`--replaces: no new node has the role of %s; use "lacre node revoke"`, id)
+			return nil, usage(`--replaces: no new node has the role of %s; use "lacre node revoke"`, id)
 		}
 		pairs[nodes[i].ID] = append(pairs[nodes[i].ID], old)
 	}

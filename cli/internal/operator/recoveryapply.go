@@ -2,15 +2,11 @@ package operator
 
 import (
 	"fmt"
-	"log/slog"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/operate/signedfile"
-	"github.com/lacre-metrology/lacre/services/ledger/datadir"
-	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
 
 func newRecoveryApply(a *base.App) *cobra.Command {
@@ -39,7 +35,7 @@ replica with the new keys. Once started, it fetches the ledger from the others.`
 			if err != nil {
 				return err
 			}
-			r, err := applyRecovery(c, e, rejoin)
+			r, err := ApplyRecovery(c, e, rejoin)
 			if err != nil {
 				return fmt.Errorf("%s, by %s: %w", c.DataDir, args[1], err)
 			}
@@ -64,18 +60,4 @@ replica with the new keys. Once started, it fetches the ledger from the others.`
 		"for a replica whose newest block differs: move its data aside and recreate it")
 	base.Alias(c.Flags(), "rejoin", "anew")
 	return c
-}
-
-// applyRecovery applies a signed recovery to a stopped replica. With rejoin, the result is empty.
-func applyRecovery(c replica.Config, signed *envelope.Envelope, rejoin bool) (r datadir.Recovered, err error) {
-	log := slog.New(slog.DiscardHandler)
-	if rejoin {
-		err = datadir.Rejoin(c, signed, log)
-	} else {
-		r, err = datadir.Recover(c, signed, log)
-	}
-	if err != nil {
-		return r, err
-	}
-	return r, keepReplicaOwner(c)
 }

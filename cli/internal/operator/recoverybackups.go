@@ -25,13 +25,13 @@ func (r *recoveryRun) noteOfLock(ctx context.Context) (*batch.Note, error) {
 	if err != nil {
 		return nil, err
 	}
-	archive, err := r.own.openArchive(r.app)
+	archive, err := r.own.openArchive(r.user)
 	if err != nil {
 		return nil, err
 	}
 	defer archive.Close() //nolint:errcheck // only read from.
 	spki := key.SPKI()
-	return &batch.Note{Configurations: proofOfSigners(ctx, r.app, archive), TLSKey: spki[:]}, nil
+	return &batch.Note{Configurations: proofOfSigners(ctx, r.user, archive), TLSKey: spki[:]}, nil
 }
 
 // A laterLock is a lock under a configuration that follows the one that the organisation knows.
@@ -42,7 +42,7 @@ type laterLock struct {
 }
 
 // findLaterLock returns the later lock with the newest block, or nil. It ignores the locks of lost replicas.
-func (f *sharedFolder) findLaterLock(known *state.Config, lost []string) *laterLock {
+func (f *SharedFolder) findLaterLock(known *state.Config, lost []string) *laterLock {
 	var newest *laterLock
 	for _, file := range f.recoveryFiles {
 		inForce := provenSuccessor(known, file.note().Configurations)
@@ -82,9 +82,9 @@ func (r *recoveryRun) awaitLater(later *laterLock, replicas []*localReplica) {
 	sequence := later.inForce.Message.GetHeader().GetSequence()
 	for _, local := range replicas {
 		if id := local.config.NodeID; later.inForce.Replica(id) != nil {
-			r.app.Say("%s counts as lost, because its ledger predates configuration %d: tell all to give %s",
+			r.user.Say("%s counts as lost, because its ledger predates configuration %d: tell all to give %s",
 				id, sequence, r.named.withLost(id))
-			r.app.Say("%s has that configuration, and block %d; only if its ledger is gone too, delete %q instead",
+			r.user.Say("%s has that configuration, and block %d; only if its ledger is gone too, delete %q instead",
 				later.GetNodeId(), later.GetHead().GetHeight(), later.file)
 		}
 	}
@@ -102,7 +102,7 @@ func (r *recoveryRun) adviseOnEarlierLocks(missing []string) {
 		}
 	}
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(earlier))) {
-		r.app.Say("the folder has a lock of %s from before the configuration in force; ask its owner. A replica whose "+
+		r.user.Say("the folder has a lock of %s from before the configuration in force; ask its owner. A replica whose "+
 			"ledger or backup is that old counts as lost: all then give %s", id, r.named.withLost(earlier...))
 	}
 }
@@ -142,7 +142,7 @@ func (r *recoveryRun) checkRegistered(archive *datadir.Archive) error {
 }
 
 // tlsKeyBeside returns the TLS key in the note of a lock, or nil if it has none.
-func (f *sharedFolder) tlsKeyBeside(lock verifiedLock) []byte {
+func (f *SharedFolder) tlsKeyBeside(lock verifiedLock) []byte {
 	for _, file := range f.recoveryFiles {
 		if key := file.note().TLSKey; key != nil && file.statement.Digest() == lock.signed.Digest() {
 			return key

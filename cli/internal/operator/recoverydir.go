@@ -11,7 +11,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -207,12 +206,12 @@ func findSurvivor(replicas []*localReplica, saved *state.Config) (*localReplica,
 
 // openArchive opens the replica's ledger, with its cold storage if possible. Few drafts read cold storage, and those
 // fail without it.
-func (l *localReplica) openArchive(a *base.App) (*datadir.Archive, error) {
+func (l *localReplica) openArchive(user User) (*datadir.Archive, error) {
 	archive, err := datadir.OpenArchiveWith(l.config.DataDir, datadir.ArchiveOptions{Cold: l.config.Cold.Store})
 	if err == nil || l.config.Cold.Store == "" {
 		return archive, err
 	}
-	a.Say("warning: drafting without cold storage: %v", err)
+	user.Say("warning: drafting without cold storage: %v", err)
 	return datadir.OpenArchive(l.config.DataDir)
 }
 

@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,13 +13,9 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/core/envelope"
-	"github.com/lacre-metrology/lacre/core/governance"
-	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/reason"
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/batch"
-	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/recovery"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
@@ -93,7 +88,7 @@ func runRecoveryDraft(ctx context.Context, a *base.App, d *recoveryDraft, files 
 	if err != nil {
 		return err
 	}
-	notes, err := notesOfDraft(ctx, a, archive, r)
+	notes, err := NotesOfDraft(ctx, a, archive, r)
 	if err != nil {
 		return err
 	}
@@ -113,37 +108,6 @@ func runRecoveryDraft(ctx context.Context, a *base.App, d *recoveryDraft, files 
 	}{e.Digest().String(), shownPoint{r.Continues.Height, r.Continues.Header.String()}, append([]string{}, r.Lost...),
 		len(m.Replicas), m.Quorum},
 		fmt.Sprintf("%s\n%sdigest  %s\n", summary, r, e.Digest()))
-}
-
-// notesOfDraft returns the notes that prove who may sign a recovery, and from which time it loses records.
-func notesOfDraft(ctx context.Context, a *base.App, archive *datadir.Archive,
-	r *recovery.Recovery) ([]*batch.Note, error) {
-	header, err := archive.Record(r.Continues.Size - 1)
-	if err != nil {
-		return nil, err
-	}
-	note := &batch.Note{AsOf: notation.Time(time.Now()), Configurations: proofOfSigners(ctx, a, archive), Header: header}
-	return []*batch.Note{note}, nil
-}
-
-// proofOfSigners returns the network's configurations for a note, or nil. No replica runs during a recovery, and a
-// signer's medium may be years old. Signers verify the configurations against the network's id.
-func proofOfSigners(ctx context.Context, a *base.App, archive *datadir.Archive) []byte {
-	client, err := archive.Client()
-	var history *recordv1.ConfigurationHistory
-	if err == nil {
-		history, err = change.Fetch(ctx, client)
-	}
-	var encoded []byte
-	if err == nil {
-		encoded, err = governance.Encode(history)
-	}
-	if err != nil || len(encoded) > batch.MaxConfigurationBytes {
-		a.Say("warning: the file lacks the network's configurations (%v); signers may need --configurations",
-			cmp.Or(err, errors.New("they are too large")))
-		return nil
-	}
-	return encoded
 }
 
 // writeRecovery writes the draft, signed if the command line gives keys.

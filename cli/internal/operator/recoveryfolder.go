@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
@@ -72,11 +71,11 @@ func (r removal) checkAgainst(config *state.Config) error {
 	removed := slices.Concat(r.Lost, r.LeftOut)
 	for _, id := range removed {
 		if !slices.Contains(all, id) {
-			return base.Usage("the quorum has no replica %q: choose from %s", id, strings.Join(all, ", "))
+			return usage("the quorum has no replica %q: choose from %s", id, strings.Join(all, ", "))
 		}
 	}
 	if len(removed) == len(all) {
-		return base.Usage("no replica would continue: name fewer in --leave-out")
+		return usage("no replica would continue: name fewer in --leave-out")
 	}
 	return nil
 }
@@ -146,21 +145,21 @@ func rankLocks(locks map[string]verifiedLock, leftOut []string) []verifiedLock {
 }
 
 // newestLocks returns the newest lock of each replica that is not lost. Older locks remain from abandoned recoveries.
-func (f *sharedFolder) newestLocks(inForce *state.Config, lost []string) (map[string]verifiedLock, error) {
+func (f *SharedFolder) newestLocks(inForce *state.Config, lost []string) (map[string]verifiedLock, error) {
 	newest := make(map[string]verifiedLock)
 	var seen []verifiedLock
 	var names []string // of the files in seen
 	for _, file := range f.recoveryFiles {
 		lock, err := verifyLock(file.statement, inForce)
 		if errors.Is(err, errOtherConfiguration) {
-			f.app.Say("ignored the lock %q: %v", file.name, err)
+			f.user.Say("ignored the lock %q: %v", file.name, err)
 		}
 		if err != nil {
 			continue // such as a lock of an earlier recovery, whose key has been replaced
 		}
 		id := lock.GetNodeId()
 		if slices.Contains(lost, id) {
-			f.app.Say("warning: you name %s as lost, but the folder has a lock of it; ask its owner", id)
+			f.user.Say("warning: you name %s as lost, but the folder has a lock of it; ask its owner", id)
 			continue
 		}
 		for i, other := range seen {
@@ -195,7 +194,7 @@ func conflictOf(a, b verifiedLock) string {
 }
 
 // newestProven returns the newest configuration that a recovery's draft proves, or known if there is no newer one.
-func (f *sharedFolder) newestProven(known *signers.Basis) *signers.Basis {
+func (f *SharedFolder) newestProven(known *signers.Basis) *signers.Basis {
 	var newestDraft uint64
 	for _, file := range f.configurations {
 		config, err := drafting.ConfigurationOf(file.statement)
@@ -209,7 +208,7 @@ func (f *sharedFolder) newestProven(known *signers.Basis) *signers.Basis {
 		}
 	}
 	if newestDraft > known.Config.Message.GetHeader().GetSequence()+1 {
-		f.app.Say("warning: a draft in the folder does not prove who may sign it; if the drafter confirms this, " +
+		f.user.Say("warning: a draft in the folder does not prove who may sign it; if the drafter confirms this, " +
 			`use "lacre statement sign", with --out in the folder`)
 	}
 	return known
@@ -275,7 +274,7 @@ func (p *proposal) finisher() verifiedLock {
 }
 
 // proposals returns the recoveries that follow before. Each appears once, with the signatures of all its valid copies.
-func (f *sharedFolder) proposals(before *signers.Basis) []*proposal {
+func (f *SharedFolder) proposals(before *signers.Basis) []*proposal {
 	var merged []*envelope.Envelope
 	for _, file := range f.configurations {
 		if _, err := parseProposal(file.statement, before); err == nil {
@@ -292,7 +291,7 @@ func (f *sharedFolder) proposals(before *signers.Basis) []*proposal {
 }
 
 // notesOf returns the notes of all copies of a draft.
-func (f *sharedFolder) notesOf(p *proposal) []*batch.Note {
+func (f *SharedFolder) notesOf(p *proposal) []*batch.Note {
 	var notes []*batch.Note
 	for _, file := range f.configurations {
 		if file.statement.Digest() == p.digest() {

@@ -90,7 +90,7 @@ func (n *splitNetwork) recovery(roots int) []byte {
 }
 
 func (n *splitNetwork) newestLocks(locks ...*envelope.Envelope) (map[string]verifiedLock, error) {
-	folder := new(sharedFolder)
+	folder := new(SharedFolder)
 	for _, lock := range locks {
 		folder.recoveryFiles = append(folder.recoveryFiles, sharedRecoveryFile{statement: lock})
 	}

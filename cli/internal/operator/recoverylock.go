@@ -7,11 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/services/ledger/datadir"
-	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
 
 func newRecoveryLock(a *base.App) *cobra.Command {
@@ -34,7 +31,7 @@ cosigner key and a new log key next to the old ones, in files ending in
 			if err != nil {
 				return err
 			}
-			e, err := lockReplica(a, c, "omit the lock")
+			e, err := LockReplica(a, c, "omit the lock")
 			if err != nil {
 				return err
 			}
@@ -54,23 +51,6 @@ cosigner key and a new log key next to the old ones, in files ending in
 	})
 	c.Flags().StringVarP(&out, "out", "o", "", "new `file` to write")
 	return c
-}
-
-// lockReplica returns the lock of a stopped replica. ifOutdated is the advice for a replica with an outdated disk.
-func lockReplica(a *base.App, c replica.Config, ifOutdated string) (*envelope.Envelope, error) {
-	lock, err := datadir.LockOf(c)
-	if err != nil {
-		return nil, err
-	}
-	quiet, err := datadir.KeepsQuiet(c)
-	if err != nil {
-		return nil, err
-	}
-	if quiet {
-		a.Say("warning: %s has an outdated disk, as after a restore, so a recovery with this lock may drop certified "+
-			"blocks; %s if another replica survives with its own disk", c.NodeID, ifOutdated)
-	}
-	return lock, nil
 }
 
 // shownPoint identifies a block in the output.

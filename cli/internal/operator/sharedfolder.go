@@ -2,18 +2,14 @@ package operator
 
 import (
 	"bytes"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
-	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
-	"github.com/lacre-metrology/lacre/cli/internal/office"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -30,14 +26,14 @@ const (
 	maxSharedFolderBytes = 64 << 20
 )
 
-// A sharedFolder is the folder through which organisations exchange files (docs/adr/0051). It has the files that were
+// A SharedFolder is the folder through which organisations exchange files (docs/adr/0051). It has the files that were
 // there when it was read, and those that this run has published.
 //
 // Anyone may have written to the folder, so files are known by their content and never by their names. Messages do not
 // quote a rejected file, which could spell out a fingerprint.
-type sharedFolder struct {
-	app  *base.App
-	path string
+type SharedFolder struct {
+	storage Folder
+	user    User
 
 	members        []sharedMember
 	foundingDrafts []*founding.Draft
@@ -67,23 +63,23 @@ type sharedConfiguration struct {
 	statement *envelope.Envelope
 }
 
-// readSharedFolder reads the folder at path. It refuses a folder that contains ownDir, the organisation's directory.
-func readSharedFolder(a *base.App, path, ownDir string) (*sharedFolder, error) {
+// ReadSharedFolder reads a folder. It refuses a folder that contains ownDir, the organisation's directory.
+func ReadSharedFolder(storage Folder, user User, ownDir string) (*SharedFolder, error) {
+	path := storage.Path()
 	if isWithin(ownDir, path) {
-		return nil, base.Usage("the shared folder %s would contain your keys: keep your directory outside it", path)
+		return nil, usage("the shared folder %s would contain your keys: keep your directory outside it", path)
 	}
-	f := &sharedFolder{app: a, path: path, contents: make(map[string]bool)}
-	visit := func(name string, content []byte, whyUnread string) {
-		name = office.ShortName(name)
+	f := &SharedFolder{storage: storage, user: user, contents: make(map[string]bool)}
+	visit := func(name string, content []byte, readable bool) {
 		outcome := fileRejected
-		if whyUnread == "" {
+		if readable {
 			outcome = f.add(name, content)
 		}
 		if outcome == fileRejected {
-			a.Say("ignored %q: not a regular, readable file with a valid member, draft or signature", name)
+			user.Say("ignored %q: not a regular, readable file with a valid member, draft or signature", name)
 		}
 	}
-	err := office.ReadFolder(path, maxSharedFileBytes, maxSharedFolderBytes, visit)
+	err := storage.Read(maxSharedFileBytes, maxSharedFolderBytes, visit)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("--folder: %w; mount or create the shared folder", err)
 	}
@@ -95,12 +91,16 @@ func readSharedFolder(a *base.App, path, ownDir string) (*sharedFolder, error) {
 
 // isWithin reports whether dir is folder or is below it, following symbolic links. dir need not exist yet.
 func isWithin(dir, folder string) bool {
-	ancestor, _ := filepath.Abs(dir) // it fails only without a working directory, where dir cannot be used either
+	// Abs fails only without a working directory, where a relative path cannot be used either.
+	ancestor, _ := filepath.Abs(dir)
+	absoluteFolder, _ := filepath.Abs(folder)
+	folderInfo, _ := os.Stat(folder) // a folder that does not exist is compared by its path
 	for ancestor != filepath.Dir(ancestor) {
 		if target, err := filepath.EvalSymlinks(ancestor); err == nil {
 			ancestor = target
 		}
-		if base.SameFile(ancestor, folder) {
+		info, _ := os.Stat(ancestor)
+		if ancestor == absoluteFolder || os.SameFile(info, folderInfo) {
 			return true
 		}
 		ancestor = filepath.Dir(ancestor)
@@ -108,7 +108,7 @@ func isWithin(dir, folder string) bool {
 	return false
 }
 
-// An addOutcome is the result of [sharedFolder.add].
+// An addOutcome is the result of [SharedFolder.add].
 type addOutcome int
 
 const (
@@ -118,7 +118,7 @@ const (
 )
 
 // add records a file in memory, unless it is a duplicate or is rejected.
-func (f *sharedFolder) add(name string, content []byte) addOutcome {
+func (f *SharedFolder) add(name string, content []byte) addOutcome {
 	// Normalising undoes reformatting, such as of line endings, so that a reformatted copy is a duplicate.
 	lines, err := signedfile.Values(content)
 	if err != nil || len(lines) == 0 {
@@ -136,7 +136,7 @@ func (f *sharedFolder) add(name string, content []byte) addOutcome {
 }
 
 // addByKind tries the parser of each kind of file, and appends file to the list of the first kind that accepts it.
-func (f *sharedFolder) addByKind(file sharedFile, firstLine []byte) addOutcome {
+func (f *SharedFolder) addByKind(file sharedFile, firstLine []byte) addOutcome {
 	member, _, err := founding.ParseMember(file.content)
 	if err == nil {
 		f.members = append(f.members, sharedMember{sharedFile: file, member: member})
@@ -173,16 +173,16 @@ func (f *sharedFolder) addByKind(file sharedFile, firstLine []byte) addOutcome {
 
 // publish writes content to a new file atomically. It writes nothing if the folder has that content already, or if a
 // reader of the folder would reject it.
-func (f *sharedFolder) publish(name string, content []byte) error {
+func (f *SharedFolder) publish(name string, content []byte) error {
 	outcome := f.add(name, content)
 	if outcome != fileAdded {
 		return nil
 	}
-	return f.app.CreateFile(freeName(f.path, name), content)
+	return f.storage.Create(name, content)
 }
 
 // publishSigned is like publish for a signed statement.
-func (f *sharedFolder) publishSigned(name string, signed *envelope.Envelope) error {
+func (f *SharedFolder) publishSigned(name string, signed *envelope.Envelope) error {
 	content, err := signed.Encode()
 	if err != nil {
 		return err
@@ -190,8 +190,8 @@ func (f *sharedFolder) publishSigned(name string, signed *envelope.Envelope) err
 	return f.publish(name, content)
 }
 
-// publishMember publishes the member file at path.
-func (f *sharedFolder) publishMember(path string) error {
+// PublishMember publishes the member file at path.
+func (f *SharedFolder) PublishMember(path string) error {
 	_, text, err := founding.ReadMember(path)
 	if err != nil {
 		return err
@@ -199,16 +199,8 @@ func (f *sharedFolder) publishMember(path string) error {
 	return f.publish(filepath.Base(path), text)
 }
 
-// freeName returns a path for a new file in a shared folder. The name gets a random prefix if it is taken.
-func freeName(folder, name string) string {
-	if _, err := os.Lstat(filepath.Join(folder, name)); err == nil {
-		name = strings.ToLower(rand.Text()[:8]) + "-" + name
-	}
-	return filepath.Join(folder, name)
-}
-
 // membersOf returns the member files that claim to be those of organisation.
-func (f *sharedFolder) membersOf(organisation string) []sharedMember {
+func (f *SharedFolder) membersOf(organisation string) []sharedMember {
 	var files []sharedMember
 	for _, file := range f.members {
 		if file.member.Organisation == organisation {
@@ -219,13 +211,13 @@ func (f *sharedFolder) membersOf(organisation string) []sharedMember {
 }
 
 // addressFilesOf returns the address files that claim to be those of a network.
-func (f *sharedFolder) addressFilesOf(networkID string) []*addressFile {
+func (f *SharedFolder) addressFilesOf(networkID string) []*addressFile {
 	files := slices.Clone(f.addressFiles)
 	return slices.DeleteFunc(files, func(file *addressFile) bool { return file.Book.NetworkID != networkID })
 }
 
 // changesNaming returns one copy of each change whose configuration has an organisation. They are not verified.
-func (f *sharedFolder) changesNaming(organisation string) []*envelope.Envelope {
+func (f *SharedFolder) changesNaming(organisation string) []*envelope.Envelope {
 	var changes []*envelope.Envelope
 	for _, file := range f.configurations {
 		config, err := drafting.ConfigurationOf(file.statement)
@@ -237,7 +229,7 @@ func (f *sharedFolder) changesNaming(organisation string) []*envelope.Envelope {
 }
 
 // foundingSignatures returns the valid signature files of draft, by organisation.
-func (f *sharedFolder) foundingSignatures(draft *founding.Draft) map[string][]founding.Signatures {
+func (f *SharedFolder) foundingSignatures(draft *founding.Draft) map[string][]founding.Signatures {
 	byOrganisation := make(map[string][]founding.Signatures)
 	for _, file := range f.configurations {
 		id := draft.Signer(file.content)
@@ -250,7 +242,7 @@ func (f *sharedFolder) foundingSignatures(draft *founding.Draft) map[string][]fo
 
 // pendingChanges returns the changes that follow the configuration in force, except recoveries. Each change appears
 // once, with the signatures of all its valid copies.
-func (f *sharedFolder) pendingChanges(inForce *signers.Basis) []*envelope.Envelope {
+func (f *SharedFolder) pendingChanges(inForce *signers.Basis) []*envelope.Envelope {
 	var pending []*envelope.Envelope
 	for _, file := range f.configurations {
 		config, _ := drafting.ConfigurationOf(file.statement) // Parties reports a malformed one
@@ -260,7 +252,7 @@ func (f *sharedFolder) pendingChanges(inForce *signers.Basis) []*envelope.Envelo
 			continue
 		}
 		if _, err := inForce.Parties(file.statement); err != nil {
-			f.app.Say("ignored %q: the change or one of its signatures is not valid", file.name)
+			f.user.Say("ignored %q: the change or one of its signatures is not valid", file.name)
 			continue
 		}
 		pending = mergeChange(pending, file.statement)

@@ -34,7 +34,7 @@ func FuzzSharedFolder(f *testing.F) {
 		if err != nil {
 			return
 		}
-		folder := &sharedFolder{contents: make(map[string]bool)}
+		folder := &SharedFolder{contents: make(map[string]bool)}
 		if folder.add("file", content) == fileAdded && folder.add("copy", content) != fileDuplicate {
 			t.Error("a copy counts twice")
 		}

@@ -1,0 +1,129 @@
+package operator
+
+import (
+	"context"
+	"crypto"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/state"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/operate/batch"
+	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/operate/signers"
+	"github.com/lacre-metrology/lacre/platform/follower"
+)
+
+// A Desk is what one organisation needs to take part in a procedure.
+type Desk struct {
+	// Dir is the path of the organisation's directory, which "lacre init" made.
+	Dir     string
+	Folder  Folder
+	Ledger  Ledger
+	Nodes   Nodes
+	Keys    Keys
+	User    User
+	Display Display
+}
+
+// Folder is the storage that the organisations share. Anyone may have written to it.
+type Folder interface {
+	// Path returns the folder's place in the file system.
+	Path() string
+	// Read calls visit for each entry, with a name that is safe to show. An entry is not readable unless it is a
+	// regular file within the limits.
+	Read(maxFileBytes, maxTotalBytes int64, visit func(name string, content []byte, readable bool)) error
+	// Create adds a file atomically. It chooses another name if name is taken.
+	Create(name string, content []byte) error
+}
+
+// Ledger is the ledger of the network that a directory describes.
+type Ledger interface {
+	// Read extends the directory's trust bundle. It returns the certified state, and a list of all nodes that were
+	// ever registered. The list is no older than the state.
+	Read(ctx context.Context) (*follower.Snapshot, []founding.Registered, error)
+	// Submit submits a statement through an approval service.
+	Submit(ctx context.Context, signed *envelope.Envelope) error
+	// SubmitToReplica submits a statement directly, with the TLS key of one of the directory's replicas.
+	SubmitToReplica(ctx context.Context, signed *envelope.Envelope) error
+	// At returns the ledger that another directory describes.
+	At(dir string) Ledger
+	// Limit returns how long to wait for the network.
+	Limit() (time.Duration, error)
+	// Unreached reports whether err means that no node answered.
+	Unreached(err error) bool
+}
+
+// Nodes asks single nodes. An spki is the digest of the TLS key that the node must prove.
+type Nodes interface {
+	// Answers reports whether a node answers at address.
+	Answers(ctx context.Context, address, spki string) bool
+	// Modules returns the names of an endorser's modules, by digest.
+	Modules(ctx context.Context, address, spki string) (map[string]string, error)
+	// WaitReady waits until a replica in the directory's address book follows the ledger.
+	WaitReady(ctx context.Context, nodeID string) error
+}
+
+// Keys opens private keys, and asks for their passphrases if necessary.
+type Keys interface {
+	// Given returns the keys that the user has named.
+	Given() KeyList
+	// Each opens each key of list in turn, and closes it after use. It fails if list is empty.
+	Each(ctx context.Context, list KeyList, use func(name string, key crypto.Signer) error) error
+	// Open reads the key file of a node.
+	Open(path string) (crypto.Signer, error)
+}
+
+// A KeyList names private keys.
+type KeyList struct {
+	Files    []string
+	Programs []string // the command lines of external signers
+}
+
+func (l KeyList) isEmpty() bool { return len(l.Files)+len(l.Programs) == 0 }
+
+// withFile returns a copy of l with one more key file.
+func (l KeyList) withFile(path string) KeyList {
+	return KeyList{Files: slices.Concat(l.Files, []string{path}), Programs: l.Programs}
+}
+
+// User is the person who acts for the organisation. The texts may contain other people's words: a front end must
+// escape them.
+type User interface {
+	// Say presents a remark or a warning.
+	Say(format string, args ...any)
+	// SayError presents an error that does not end the run, with its remedies.
+	SayError(err error)
+	// Print presents a result: value to a program, or text to a person.
+	Print(value any, text string) error
+	// Ask returns the answer to prompt, or "" if there is none.
+	Ask(prompt string) (string, error)
+	// AskYes reports whether the answer to prompt is yes.
+	AskYes(prompt string) (bool, error)
+}
+
+// Display shows drafts and results as the commands without a folder do. It never shows the fingerprint of a draft,
+// which the signer must get from the drafter.
+type Display interface {
+	// Founding shows a founding draft.
+	Founding(draft *founding.Draft) error
+	// Installed shows the network that the directory has joined, and the nodes that were set up.
+	Installed(book *founding.Book, report *founding.Report) error
+	// Change shows how a change or a recovery differs from inForce, and who has signed it.
+	Change(ctx context.Context, change *envelope.Envelope, inForce *signers.Basis, notes ...*batch.Note) error
+	// ChangeWithEffects is like Change, but reads the certified ledger, and adds warnings. If the ledger cannot be
+	// read, it shows the change alone and returns the error.
+	ChangeWithEffects(ctx context.Context, change *envelope.Envelope) error
+	// Losses warns if next stops measurements or leaves no redundancy.
+	Losses(ctx context.Context, inForce *state.Config, next *recordv1.NetworkConfig)
+	// Learnt shows what has changed in the directory.
+	Learnt(lesson *founding.Lesson) error
+}
+
+// usage returns an error for a wrong request.
+func usage(format string, args ...any) error {
+	return &drafting.InputError{Err: fmt.Errorf(format, args...)}
+}
