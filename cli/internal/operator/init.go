@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/foldersync"
 	"github.com/lacre-metrology/lacre/internal/userdir"
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
@@ -121,9 +122,9 @@ func runInitialise(ctx context.Context, a *base.App, i *initialise, dir string) 
 	if err := founding.CheckEmpty(dir); err != nil {
 		return err
 	}
-	var shared *SharedFolder
+	var shared *foldersync.SharedFolder
 	if i.folder != "" {
-		shared, err = ReadSharedFolder(diskFolder{a, i.folder}, a, dir)
+		shared, err = foldersync.ReadSharedFolder(diskFolder{a, i.folder}, a, dir)
 		if err != nil {
 			return err
 		}

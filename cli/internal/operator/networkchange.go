@@ -11,6 +11,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/cli/internal/foldersync"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -168,7 +169,7 @@ func runChangeDraft(ctx context.Context, a *base.App, d *changeDraft) error {
 		return printChange(ctx, a, e, basis)
 	}
 	if d.folder != "" {
-		if err := PrepareChange(diskFolder{a, d.folder}, a, d.from.Dir, basis); err != nil {
+		if err := foldersync.PrepareChange(diskFolder{a, d.folder}, a, d.from.Dir, basis); err != nil {
 			return err
 		}
 	}
@@ -177,7 +178,7 @@ func runChangeDraft(ctx context.Context, a *base.App, d *changeDraft) error {
 		return err
 	}
 	if d.folder != "" {
-		AnnounceFingerprint(a, e.Digest())
+		foldersync.AnnounceFingerprint(a, e.Digest())
 	} else {
 		a.Say("each key holder signs it: \"lacre statement sign %s --key KEY.pem --network DIR --out SIGNED\"", d.out)
 	}

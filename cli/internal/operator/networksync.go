@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/foldersync"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/recovery"
 )
@@ -78,7 +79,7 @@ func runNetworkSync(ctx context.Context, a *base.App, s *syncFlags) error {
 	if err := s.check(); err != nil {
 		return err
 	}
-	run, err := Open(newSyncDesk(a, &s.target, s.folderPath, s.keys))
+	run, err := foldersync.Open(newSyncDesk(a, &s.target, s.folderPath, s.keys))
 	if err != nil {
 		return err
 	}
@@ -87,14 +88,14 @@ func runNetworkSync(ctx context.Context, a *base.App, s *syncFlags) error {
 	case s.recovery.isRequested() && s.isDrafting():
 		return base.Usage("--organisations founds a network, and --lost recovers one: give only one of them")
 	case s.recovery.isRequested():
-		err = run.Recover(ctx, RecoveryRequest{
+		err = run.Recover(ctx, foldersync.RecoveryRequest{
 			Lost:        s.recovery.lost,
 			LeaveOut:    s.recovery.leaveOut,
 			Rejoin:      s.recovery.rejoin,
 			Fingerprint: s.fingerprint,
 		})
 	default:
-		err = run.Sync(ctx, Request{
+		err = run.Sync(ctx, foldersync.Request{
 			Fingerprint: s.fingerprint,
 			Founders:    s.organisations,
 			Terms:       func() (founding.Terms, error) { return s.terms.terms(a) },

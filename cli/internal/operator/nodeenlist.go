@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/cli/internal/foldersync"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -38,7 +39,7 @@ func enlist(ctx context.Context, a *base.App, dir string, root crypto.Signer, ad
 		return err
 	}
 	for _, m := range added {
-		if err := JoinLedger(dir, m.Nodes[0], networkID); err != nil {
+		if err := foldersync.JoinLedger(dir, m.Nodes[0], networkID); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/foldersync"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/keysafe"
@@ -154,11 +155,11 @@ func (order *nodeNew) runWithFolder(ctx context.Context, a *base.App, dir string
 	if err := order.key.Check(); err != nil {
 		return err
 	}
-	run, err := Open(newSyncDesk(a, &base.Target{Dir: dir}, order.folder, order.key.Signing()))
+	run, err := foldersync.Open(newSyncDesk(a, &base.Target{Dir: dir}, order.folder, order.key.Signing()))
 	if err != nil {
 		return err
 	}
-	err = run.AddNodes(ctx, NodeRequest{
+	err = run.AddNodes(ctx, foldersync.NodeRequest{
 		Nodes:      nodes,
 		Replaces:   order.replaces,
 		Medium:     order.medium,

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/foldersync"
 	"github.com/lacre-metrology/lacre/operate/signedfile"
 )
 
@@ -35,7 +36,7 @@ replica with the new keys. Once started, it fetches the ledger from the others.`
 			if err != nil {
 				return err
 			}
-			r, err := ApplyRecovery(c, e, rejoin)
+			r, err := foldersync.ApplyRecovery(c, e, rejoin)
 			if err != nil {
 				return fmt.Errorf("%s, by %s: %w", c.DataDir, args[1], err)
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/cli/internal/foldersync"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -88,7 +89,7 @@ func runRecoveryDraft(ctx context.Context, a *base.App, d *recoveryDraft, files 
 	if err != nil {
 		return err
 	}
-	notes, err := NotesOfDraft(ctx, a, archive, r)
+	notes, err := foldersync.NotesOfDraft(ctx, a, archive, r)
 	if err != nil {
 		return err
 	}

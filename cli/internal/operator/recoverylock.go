@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/foldersync"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
@@ -31,7 +32,7 @@ cosigner key and a new log key next to the old ones, in files ending in
 			if err != nil {
 				return err
 			}
-			e, err := LockReplica(a, c, "omit the lock")
+			e, err := foldersync.LockReplica(a, c, "omit the lock")
 			if err != nil {
 				return err
 			}

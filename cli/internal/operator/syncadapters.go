@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/foldersync"
 	"github.com/lacre-metrology/lacre/cli/internal/office"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -30,8 +31,8 @@ import (
 // This file connects the protocol of the shared folder to the command line.
 
 // newSyncDesk returns the desk of the organisation whose directory target names.
-func newSyncDesk(a *base.App, target *base.Target, folderPath string, keys base.Signing) Desk {
-	return Desk{
+func newSyncDesk(a *base.App, target *base.Target, folderPath string, keys base.Signing) foldersync.Desk {
+	return foldersync.Desk{
 		Dir:     target.Dir,
 		Folder:  diskFolder{a, folderPath},
 		Ledger:  targetLedger{target},
@@ -42,7 +43,7 @@ func newSyncDesk(a *base.App, target *base.Target, folderPath string, keys base.
 	}
 }
 
-// diskFolder implements [Folder] with a directory.
+// diskFolder implements [foldersync.Folder] with a directory.
 type diskFolder struct {
 	app  *base.App
 	path string
@@ -68,7 +69,7 @@ func freeName(folder, name string) string {
 	return filepath.Join(folder, name)
 }
 
-// targetLedger implements [Ledger]. The target supplies Limit and Unreached.
+// targetLedger implements [foldersync.Ledger]. The target supplies Limit and Unreached.
 type targetLedger struct{ *base.Target }
 
 func (l targetLedger) Read(ctx context.Context) (*follower.Snapshot, []founding.Registered, error) {
@@ -91,11 +92,11 @@ func (l targetLedger) SubmitToReplica(ctx context.Context, signed *envelope.Enve
 	return err
 }
 
-func (l targetLedger) At(dir string) Ledger {
+func (l targetLedger) At(dir string) foldersync.Ledger {
 	return targetLedger{&base.Target{Dir: dir, Patience: l.Patience}}
 }
 
-// targetNodes implements [Nodes].
+// targetNodes implements [foldersync.Nodes].
 type targetNodes struct{ target *base.Target }
 
 func (n targetNodes) Answers(ctx context.Context, address, spki string) bool {
@@ -127,17 +128,17 @@ func (n targetNodes) WaitReady(ctx context.Context, nodeID string) error {
 	return network.WaitAble(ctx, nodeID)
 }
 
-// flagKeys implements [Keys] with --key, --signer and --passphrase-file.
+// flagKeys implements [foldersync.Keys] with --key, --signer and --passphrase-file.
 type flagKeys struct {
 	app   *base.App
 	given base.Signing
 }
 
-func (k flagKeys) Given() KeyList {
-	return KeyList{Files: k.given.Keys, Programs: k.given.Programs}
+func (k flagKeys) Given() foldersync.KeyList {
+	return foldersync.KeyList{Files: k.given.Keys, Programs: k.given.Programs}
 }
 
-func (k flagKeys) Each(ctx context.Context, list KeyList, use func(string, crypto.Signer) error) error {
+func (k flagKeys) Each(ctx context.Context, list foldersync.KeyList, use func(string, crypto.Signer) error) error {
 	signing := k.given // for its passphrase file
 	signing.Keys = list.Files
 	signing.Programs = list.Programs
@@ -146,7 +147,7 @@ func (k flagKeys) Each(ctx context.Context, list KeyList, use func(string, crypt
 
 func (k flagKeys) Open(path string) (crypto.Signer, error) { return k.app.OpenKey(path, "") }
 
-// printedDisplay implements [Display].
+// printedDisplay implements [foldersync.Display].
 type printedDisplay struct {
 	app    *base.App
 	target *base.Target

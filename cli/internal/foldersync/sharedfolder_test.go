@@ -1,4 +1,4 @@
-package operator
+package foldersync
 
 import (
 	"crypto/ed25519"

@@ -1,4 +1,5 @@
-package operator
+// Package foldersync is the protocol by which organisations act together through a shared folder.
+package foldersync
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package operator
+package foldersync
 
 import (
 	"cmp"
@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/recovery"
+	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
@@ -98,4 +99,12 @@ func ApplyRecovery(c replica.Config, signed *envelope.Envelope, rejoin bool) (r 
 		return r, err
 	}
 	return r, keepReplicaOwner(c)
+}
+
+func loadReplica(path string) (replica.Config, error) {
+	var c replica.Config
+	if err := config.Load(path, &c); err != nil {
+		return c, usage("%w", err)
+	}
+	return c, nil
 }

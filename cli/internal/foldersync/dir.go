@@ -1,4 +1,4 @@
-package operator
+package foldersync
 
 import (
 	"bytes"
@@ -123,4 +123,9 @@ func (d *organisationDir) glob(pattern string) []string {
 		paths[i] = d.pathOf(name)
 	}
 	return paths
+}
+
+func isAbsent(path string) bool {
+	_, err := os.Lstat(path)
+	return errors.Is(err, fs.ErrNotExist)
 }
