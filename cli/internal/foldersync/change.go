@@ -21,97 +21,106 @@ import (
 // draft" puts into the folder. It is pending while its predecessor is in force. Each organisation publishes a signed
 // copy, and the first run that finds enough signatures submits the change.
 
-// advanceChanges takes the next step of a pending change and of the organisation's new nodes, and updates the
+// A changeRun is a run of an organisation whose directory has a network.
+type changeRun struct {
+	*Run
+	fingerprint string // of the change to sign, or ""
+	ledger      *ledgerView
+	book        *bookUpdater
+}
+
+// advanceChange takes the next step of a pending change and of the organisation's new nodes, and updates the
 // organisation's directory. foundingDraft is the founding draft that the organisation signed, or nil.
-func (s *Run) advanceChanges(ctx context.Context, foundingDraft *founding.Draft) (err error) {
-	s.ledger, err = readLedgerView(ctx, s.desk.Ledger)
-	if s.desk.Ledger.Unreached(err) {
-		s.user.SayError(remedy.With(err, `your nodes are set up; start them, or run "lacre doctor"`))
-		s.await("a running replica")
+func advanceChange(ctx context.Context, run *Run, fingerprint string, foundingDraft *founding.Draft) error {
+	ledger, err := readLedgerView(ctx, run.desk.Ledger, run.desk.Nodes)
+	if run.desk.Ledger.Unreached(err) {
+		run.user.SayError(remedy.With(err, `your nodes are set up; start them, or run "lacre doctor"`))
+		run.await("a running replica")
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if len(s.plan.Nodes) > 0 { // a new replica needs its peers' addresses to fetch the ledger
-		if err := s.updateDirectory(ctx); err != nil {
+	r := &changeRun{Run: run, fingerprint: fingerprint, ledger: ledger, book: newBookUpdater(run, ledger)}
+	if len(r.plan.Nodes) > 0 { // a new replica needs its peers' addresses to fetch the ledger
+		if err := r.book.update(ctx); err != nil {
 			return err
 		}
 	}
 
 	// Drafting comes first, because it may wait for a new replica, and no key is open yet.
-	inForce := &signers.Basis{Config: s.ledger.Config}
-	pending := s.folder.pendingChanges(inForce)
-	drafted, err := s.draftQuorumChange(ctx, inForce, pending)
+	inForce := &signers.Basis{Config: r.ledger.Config}
+	pending := r.folder.pendingChanges(inForce)
+	drafted, err := r.draftQuorumChange(ctx, inForce, pending)
 	if err != nil {
 		return err
 	}
 	if drafted != nil {
 		pending = append(pending, drafted)
 	}
-	if i := slices.IndexFunc(pending, s.isOwnChange); i >= 0 {
-		AnnounceFingerprint(s.user, pending[i].Digest())
+	if i := slices.IndexFunc(pending, r.isOwnChange); i >= 0 {
+		AnnounceFingerprint(r.user, pending[i].Digest())
 	}
 
-	shouldSign, err := s.shouldSignChange(inForce, pending, foundingDraft)
+	shouldSign, err := r.shouldSignChange(inForce, pending, foundingDraft)
 	if err != nil {
 		return err
 	}
 	if shouldSign {
-		if err := s.chooseAndSignChange(ctx, inForce, pending); err != nil {
+		if err := r.chooseAndSignChange(ctx, inForce, pending); err != nil {
 			return err
 		}
 	}
 
 	// The directory is updated even if a submission fails, because the ledger may have changed in other ways.
-	submitErr := s.submitSignedChange(ctx, inForce, pending)
-	nodesErr := s.advanceNodes(ctx)
-	if err := s.updateDirectory(ctx); err != nil {
+	submitErr := r.submitSignedChange(ctx, inForce, pending)
+	nodesErr := advanceNodes(ctx, run, ledger)
+	if err := r.book.update(ctx); err != nil {
 		return errors.Join(submitErr, nodesErr, err)
 	}
-	for _, id := range s.learnt.Gone {
-		if node, _ := s.ledger.node(id); node.Ended && s.dir.hasNode(id) {
-			s.user.Say("%s has ended: systemctl disable --now %s", id, unitOf(node.Role, id))
+	for _, id := range r.book.learnt.Gone {
+		if node, _ := r.ledger.node(id); node.Ended && r.dir.hasNode(id) {
+			r.user.Say("%s has ended: systemctl disable --now %s", id, unitOf(node.Role, id))
 		}
 	}
-	return errors.Join(submitErr, nodesErr, s.desk.Display.Learnt(&s.learnt))
+	return errors.Join(submitErr, nodesErr, r.desk.Display.Learnt(&r.book.learnt))
 }
 
 // shouldSignChange reports whether the signer must choose a change to sign: either an incomplete change needs a
 // signature from this organisation, or --fingerprint asks for one.
-func (s *Run) shouldSignChange(inForce *signers.Basis, pending []*envelope.Envelope,
+func (r *changeRun) shouldSignChange(inForce *signers.Basis, pending []*envelope.Envelope,
 	foundingDraft *founding.Draft) (bool, error) {
 	signatureDue := false
 	for _, change := range pending {
-		_, due, err := s.keysFor(inForce, change)
+		_, due, err := r.keysFor(inForce, change)
 		if err != nil {
 			return false, err
 		}
-		if due && !s.isOwnChange(change) && len(missingSignatures(inForce, change)) > 0 {
+		if due && !r.isOwnChange(change) && len(missingSignatures(inForce, change)) > 0 {
 			signatureDue = true
 		}
 	}
 
 	// A repeated command line may have the fingerprint of a draft that has taken effect. That asks for no signature.
-	repeatsChange := isFingerprintOf(s.request.Fingerprint, inForce.Config.Digest)
+	repeatsChange := isFingerprintOf(r.fingerprint, inForce.Config.Digest)
 	if repeatsChange {
 		return false, nil
 	}
-	repeatsFounding := foundingDraft != nil && isFingerprintOf(s.request.Fingerprint, foundingDigest(foundingDraft))
-	requested := s.request.Fingerprint != "" && !repeatsFounding
+	repeatsFounding := foundingDraft != nil && isFingerprintOf(r.fingerprint, foundingDigest(foundingDraft))
+	requested := r.fingerprint != "" && !repeatsFounding
 	return signatureDue || requested, nil
 }
 
 // chooseAndSignChange adds the organisation's signatures to the element of pending that the signer chooses, if any,
 // and publishes that change.
-func (s *Run) chooseAndSignChange(ctx context.Context, inForce *signers.Basis,
+func (r *changeRun) chooseAndSignChange(ctx context.Context, inForce *signers.Basis,
 	pending []*envelope.Envelope) error {
 	show := func(change *envelope.Envelope) error {
-		err := s.desk.Display.ChangeWithEffects(ctx, change)
-		s.warnOfNewcomers(change)
+		err := r.desk.Display.ChangeWithEffects(ctx, change)
+		r.warnOfNewcomers(change)
 		return err
 	}
-	change, err := chooseDraft(s.user, s.request.Fingerprint, pending, (*envelope.Envelope).Digest, show)
+	change, err := chooseDraft(r.user, r.fingerprint, pending, (*envelope.Envelope).Digest, show)
 	if err != nil {
 		return err
 	}
@@ -119,29 +128,29 @@ func (s *Run) chooseAndSignChange(ctx context.Context, inForce *signers.Basis,
 		return nil
 	}
 
-	keys, due, err := s.keysFor(inForce, change)
+	keys, due, err := r.keysFor(inForce, change)
 	if err != nil {
 		return err
 	}
 	// A copy is never published unsigned. If there is no key, the error tells the user to give one.
 	if due || len(change.Signatures) == 0 {
-		if err := s.signWith(ctx, keys, inForce, change); err != nil {
+		if err := r.signWith(ctx, keys, inForce, change); err != nil {
 			return err
 		}
 	}
-	if err := s.folder.publishSigned(s.dir.organisation()+".dsse", change); err != nil {
+	if err := r.folder.publishSigned(r.dir.organisation()+".dsse", change); err != nil {
 		return err
 	}
-	s.user.Say("signed for %s", s.dir.organisation())
+	r.user.Say("signed for %s", r.dir.organisation())
 	return nil
 }
 
 // warnOfNewcomers reminds the signer that the folder cannot prove whose key a new root key is.
-func (s *Run) warnOfNewcomers(change *envelope.Envelope) {
+func (r *changeRun) warnOfNewcomers(change *envelope.Envelope) {
 	config, _ := drafting.ConfigurationOf(change) // pendingChanges has checked the change
-	for _, id := range state.NewRootKeys(s.ledger.Config.Message, config) {
-		if id != s.dir.organisation() {
-			s.user.Say("sign only after %s has told you by telephone that it has signed this fingerprint", id)
+	for _, id := range state.NewRootKeys(r.ledger.Config.Message, config) {
+		if id != r.dir.organisation() {
+			r.user.Say("sign only after %s has told you by telephone that it has signed this fingerprint", id)
 		}
 	}
 }
@@ -149,24 +158,24 @@ func (s *Run) warnOfNewcomers(change *envelope.Envelope) {
 // keysFor returns the keys with which to sign change: those that the user has named, and the organisation's keys whose
 // signatures change lacks. due reports whether there is any such key, even a root key that is kept elsewhere and is
 // therefore not in keys.
-func (s *Run) keysFor(inForce *signers.Basis,
+func (r *changeRun) keysFor(inForce *signers.Basis,
 	change *envelope.Envelope) (keys KeyList, due bool, err error) {
-	keys = s.desk.Keys.Given()
+	keys = r.desk.Keys.Given()
 	due = !keys.isEmpty()
 	authorised := inForce.Keys(change)
 
-	if lacksSignature(change, authorised, s.dir.rootKeyIn(inForce.Config)) {
-		keys = s.givenKeysOrRoot()
+	if lacksSignature(change, authorised, r.dir.rootKeyIn(inForce.Config)) {
+		keys = r.givenKeysOrRoot()
 		due = true
 	}
 
-	for _, path := range s.dir.replicaKeyFiles() {
-		private, err := s.desk.Keys.Open(path)
+	for _, path := range r.dir.replicaKeyFiles() {
+		private, err := r.desk.Keys.Open(path)
 		if errors.Is(err, context.Canceled) { // at the prompt for the key's passphrase
 			return KeyList{}, false, err
 		}
 		if err != nil {
-			s.user.Say("warning: %v", err)
+			r.user.Say("warning: %v", err)
 			continue
 		}
 		public, err := statement.VerifierKey(private.Public())
@@ -183,7 +192,7 @@ func (s *Run) keysFor(inForce *signers.Basis,
 
 // submitSignedChange submits the fully signed changes in turn, until the ledger certifies one. If it certifies none,
 // the missing signatures are awaited, and the error is that of the last submission.
-func (s *Run) submitSignedChange(ctx context.Context, inForce *signers.Basis,
+func (r *changeRun) submitSignedChange(ctx context.Context, inForce *signers.Basis,
 	pending []*envelope.Envelope) error {
 	var awaited []string
 	var submitErr error
@@ -193,14 +202,14 @@ func (s *Run) submitSignedChange(ctx context.Context, inForce *signers.Basis,
 			awaited = append(awaited, missing...)
 			continue
 		}
-		submitErr = s.desk.Ledger.Submit(ctx, change)
+		submitErr = r.desk.Ledger.Submit(ctx, change)
 		if submitErr == nil {
-			s.user.Say("the change is certified")
+			r.user.Say("the change is certified")
 			// The other changes are no longer pending, so their signatures are not awaited.
-			return s.rereadUntil(ctx, func() bool { return s.ledger.Config.Index > inForce.Config.Index })
+			return r.ledger.rereadUntil(ctx, func() bool { return r.ledger.Config.Index > inForce.Config.Index })
 		}
 	}
-	s.await(awaited...)
+	r.await(awaited...)
 	return submitErr
 }
 

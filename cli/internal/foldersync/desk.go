@@ -1,4 +1,19 @@
-// Package foldersync is the protocol by which organisations act together through a shared folder.
+// Package foldersync is the protocol by which organisations found, change, join and recover a network through an
+// untrusted shared folder (docs/adr/0051). It parses no flags and prints nothing.
+//
+// A front end fills in a [Desk], calls [Open], and then calls [Run.Sync], [Run.Recover] or [Run.AddNodes]. A run never
+// waits for another organisation. It does what the folder and the organisation's directory allow now, and
+// [Run.Awaited] returns what it lacks. The user repeats the run, so every step must be safe to repeat.
+//
+// Each procedure has one function to read first:
+//
+//   - founding: advanceFounding
+//   - joining: advanceJoin
+//   - a change: advanceChange, which also brings in new nodes with advanceNodes
+//   - recovery: advanceRecovery
+//
+// Messages name an input by its flag on the command line. A wrong request gives a [drafting.InputError], and a wrong
+// fingerprint or draft gives a [drafting.MismatchError].
 package foldersync
 
 import (

@@ -124,8 +124,3 @@ func (d *organisationDir) glob(pattern string) []string {
 	}
 	return paths
 }
-
-func isAbsent(path string) bool {
-	_, err := os.Lstat(path)
-	return errors.Is(err, fs.ErrNotExist)
-}

@@ -29,15 +29,23 @@ type ledgerView struct {
 	*signers.Basis
 	registered []founding.Registered    // every node that was ever registered
 	states     map[string]*statev1.Node // by node id
+
+	source Ledger
+	nodes  Nodes
 }
 
 // readLedgerView extends the trust bundle of source's directory, and reads the certified ledger.
-func readLedgerView(ctx context.Context, source Ledger) (*ledgerView, error) {
+func readLedgerView(ctx context.Context, source Ledger, nodes Nodes) (*ledgerView, error) {
 	snapshot, registered, err := source.Read(ctx)
 	if err != nil {
 		return nil, err
 	}
-	view := &ledgerView{Basis: signers.InForce(snapshot), states: make(map[string]*statev1.Node)}
+	view := &ledgerView{
+		Basis:  signers.InForce(snapshot),
+		states: make(map[string]*statev1.Node),
+		source: source,
+		nodes:  nodes,
+	}
 	for _, node := range registered {
 		recorded, err := state.GetNode(snapshot, node.ID)
 		if err != nil {
@@ -52,9 +60,8 @@ func readLedgerView(ctx context.Context, source Ledger) (*ledgerView, error) {
 }
 
 // readLedgerViewAt is like readLedgerView, but asks the replicas of an address file without presenting a key. It
-// fails unless the ledger, checked against trusted, shows that the file is authentic.
-func (s *Run) readLedgerViewAt(ctx context.Context, file *addressFile,
-	trusted *trust.Bundle) (*ledgerView, error) {
+// fails unless the ledger, checked against trusted, shows that the file is authentic. The view cannot be reread.
+func readLedgerViewAt(ctx context.Context, desk Desk, file *addressFile, trusted *trust.Bundle) (*ledgerView, error) {
 	dir, err := os.MkdirTemp("", "lacre-sync")
 	if err != nil {
 		return nil, err
@@ -69,7 +76,7 @@ func (s *Run) readLedgerViewAt(ctx context.Context, file *addressFile,
 			return nil, err
 		}
 	}
-	view, err := readLedgerView(ctx, s.desk.Ledger.At(dir))
+	view, err := readLedgerView(ctx, desk.Ledger.At(dir), desk.Nodes)
 	if err != nil {
 		return nil, err
 	}
@@ -77,6 +84,30 @@ func (s *Run) readLedgerViewAt(ctx context.Context, file *addressFile,
 		return nil, errors.New("no node in force has signed the address file")
 	}
 	return view, nil
+}
+
+// answers reports whether node proves its registered key at its address.
+func (v *ledgerView) answers(ctx context.Context, node founding.Node) bool {
+	registered, ok := v.node(node.ID)
+	return ok && node.Address != "" && v.nodes.Answers(ctx, node.Address, registered.SPKI)
+}
+
+// isOlder reports whether a registered node was registered before another, which may not be registered yet.
+func (v *ledgerView) isOlder(id, otherID string) bool {
+	other := v.states[otherID]
+	return other == nil || v.states[id].GetRegistrationIndex() < other.GetRegistrationIndex()
+}
+
+// nextHeader returns the header of the next statement about a node.
+func (v *ledgerView) nextHeader(nodeID string) *recordv1.StatementHeader {
+	last := v.states[nodeID].GetLast()
+	return &recordv1.StatementHeader{
+		NetworkId:        v.Config.NetworkID.Bytes(),
+		Subject:          record.SubjectNode(nodeID),
+		Sequence:         last.GetSequence() + 1,
+		Predecessor:      last.GetDigest(),
+		IssuedAtUnixNano: time.Now().UnixNano(),
+	}
 }
 
 // node returns a node that was ever registered, and reports whether there is one.
@@ -191,20 +222,20 @@ func (v *ledgerView) isPending(n *nodeStatement) bool {
 // rereadEvery is how often the ledger is read while a submission is being certified.
 const rereadEvery = 200 * time.Millisecond
 
-// rereadUntil reads the ledger until recorded returns true. The replica that answers may be behind the one that
-// accepted a submission.
-func (s *Run) rereadUntil(ctx context.Context, recorded func() bool) error {
-	limit, err := s.desk.Ledger.Limit()
+// rereadUntil updates v from the ledger until recorded returns true. The replica that answers may be behind the one
+// that accepted a submission.
+func (v *ledgerView) rereadUntil(ctx context.Context, recorded func() bool) error {
+	limit, err := v.source.Limit()
 	if err != nil {
 		return err
 	}
 	deadline := time.Now().Add(limit)
 	for {
-		view, err := readLedgerView(ctx, s.desk.Ledger)
+		fresh, err := readLedgerView(ctx, v.source, v.nodes)
 		if err != nil {
 			return err
 		}
-		s.ledger = view
+		*v = *fresh
 		if recorded() {
 			return nil
 		}
@@ -215,32 +246,4 @@ func (s *Run) rereadUntil(ctx context.Context, recorded func() bool) error {
 			return err
 		}
 	}
-}
-
-// submitNodeStatements submits the folder's pending registrations and revocations of any organisation. A new machine
-// cannot submit its own if the network has lost its approval service, but any replica can.
-func (s *Run) submitNodeStatements(ctx context.Context) error {
-	var submitted []*nodeStatement
-	for _, n := range s.folder.nodeStatements {
-		if !s.ledger.isPending(n) {
-			continue
-		}
-		err := s.desk.Ledger.SubmitToReplica(ctx, n.signed)
-		if err != nil {
-			err = s.desk.Ledger.Submit(ctx, n.signed)
-		}
-		if err == nil {
-			s.user.Say("submitted %s", n)
-			submitted = append(submitted, n)
-			continue
-		}
-		s.user.Say("%s was not submitted: %v", n, err)
-		if s.desk.Ledger.Unreached(err) {
-			break
-		}
-	}
-	if len(submitted) == 0 {
-		return ctx.Err()
-	}
-	return s.rereadUntil(ctx, func() bool { return !slices.ContainsFunc(submitted, s.ledger.isPending) })
 }

@@ -21,23 +21,23 @@ import (
 // draftQuorumChange drafts and signs the change that adds the planned replicas to the quorum, and removes those that
 // they replace. It does so only once they follow the ledger, because nothing is recorded after such a change until a
 // quorum of the new configuration has certified it. It returns nil if it has signed nothing.
-func (s *Run) draftQuorumChange(ctx context.Context, inForce *signers.Basis,
+func (r *changeRun) draftQuorumChange(ctx context.Context, inForce *signers.Basis,
 	pending []*envelope.Envelope) (*envelope.Envelope, error) {
 	var order change.Order
-	for _, node := range s.plan.Nodes {
-		addsNode := func(e *envelope.Envelope) bool { return s.canAdd(ctx, e, node, inForce) }
-		if !s.ledger.isCandidate(node.ID) || slices.ContainsFunc(pending, addsNode) {
+	for _, node := range r.plan.Nodes {
+		addsNode := func(e *envelope.Envelope) bool { return r.canAdd(ctx, e, node, inForce) }
+		if !r.ledger.isCandidate(node.ID) || slices.ContainsFunc(pending, addsNode) {
 			continue
 		}
-		if s.ledger.isOvertaken(node.ID) {
-			s.await(node.ID + ", which must fetch the ledger")
+		if r.ledger.isOvertaken(node.ID) {
+			r.await(node.ID + ", which must fetch the ledger")
 			return nil, nil
 		}
-		if err := s.waitUntilFollowing(ctx, node.MemberNode); err != nil {
-			s.await(fmt.Sprintf("%s, which must fetch the ledger (%v)", node.ID, err))
+		if err := r.waitUntilFollowing(ctx, node.MemberNode); err != nil {
+			r.await(fmt.Sprintf("%s, which must fetch the ledger (%v)", node.ID, err))
 			return nil, ctx.Err()
 		}
-		order.AddReplicas = append(order.AddReplicas, memberWith(s.dir.organisation(), node.MemberNode))
+		order.AddReplicas = append(order.AddReplicas, memberWith(r.dir.organisation(), node.MemberNode))
 		for _, old := range node.Replaces {
 			if inForce.Config.Replica(old.ID) != nil {
 				order.RemoveReplicas = append(order.RemoveReplicas, old.ID)
@@ -47,7 +47,7 @@ func (s *Run) draftQuorumChange(ctx context.Context, inForce *signers.Basis,
 	if len(order.AddReplicas) == 0 {
 		return nil, nil
 	}
-	order.AddReplicas = append(order.AddReplicas, s.otherCandidates(ctx)...)
+	order.AddReplicas = append(order.AddReplicas, r.otherCandidates(ctx)...)
 
 	config, err := change.Draft(inForce.Config, order, time.Now())
 	if err != nil {
@@ -57,45 +57,45 @@ func (s *Run) draftQuorumChange(ctx context.Context, inForce *signers.Basis,
 	if err != nil {
 		return nil, err
 	}
-	s.desk.Display.Losses(ctx, inForce.Config, config)
-	if err := s.desk.Display.Change(ctx, draft, s.ledger.Basis); err != nil {
+	r.desk.Display.Losses(ctx, inForce.Config, config)
+	if err := r.desk.Display.Change(ctx, draft, r.ledger.Basis); err != nil {
 		return nil, err
 	}
-	agreed, err := s.askToSign()
+	agreed, err := r.askToSign()
 	if err != nil || !agreed {
 		return nil, err
 	}
-	return draft, s.signOwnChange(ctx, inForce, draft)
+	return draft, r.signOwnChange(ctx, inForce, draft)
 }
 
 // signOwnChange signs, stores and publishes a change that this run has drafted.
-func (s *Run) signOwnChange(ctx context.Context, inForce *signers.Basis, draft *envelope.Envelope) error {
-	keys, _, err := s.keysFor(inForce, draft)
+func (r *changeRun) signOwnChange(ctx context.Context, inForce *signers.Basis, draft *envelope.Envelope) error {
+	keys, _, err := r.keysFor(inForce, draft)
 	if err != nil {
 		return err
 	}
-	if err := s.signWith(ctx, keys, inForce, draft); err != nil {
+	if err := r.signWith(ctx, keys, inForce, draft); err != nil {
 		return err
 	}
-	s.plan.Change, err = draft.Encode()
+	r.plan.Change, err = draft.Encode()
 	if err != nil {
 		return err
 	}
-	if err := s.dir.writePlan(s.plan); err != nil {
+	if err := r.dir.writePlan(r.plan); err != nil {
 		return err
 	}
-	return s.publishPlan()
+	return r.publishPlan()
 }
 
 // isOwnChange reports whether the organisation drafted a change itself, according to its directory.
-func (s *Run) isOwnChange(e *envelope.Envelope) bool {
-	own, err := statement.ParseDraft(s.plan.Change)
+func (r *changeRun) isOwnChange(e *envelope.Envelope) bool {
+	own, err := statement.ParseDraft(r.plan.Change)
 	return err == nil && own.Digest() == e.Digest()
 }
 
 // canAdd reports whether a pending change makes another draft for node unnecessary. A member must have signed the
 // change, it must swap the replicas as planned, and any other replica that it adds must still run.
-func (s *Run) canAdd(ctx context.Context, e *envelope.Envelope, node plannedNode, inForce *signers.Basis) bool {
+func (r *changeRun) canAdd(ctx context.Context, e *envelope.Envelope, node plannedNode, inForce *signers.Basis) bool {
 	message, _ := drafting.ConfigurationOf(e) // pendingChanges has checked the change
 	next := &state.Config{Message: message}
 	stays := func(old founding.Node) bool { return next.Replica(old.ID) != nil }
@@ -107,7 +107,7 @@ func (s *Run) canAdd(ctx context.Context, e *envelope.Envelope, node plannedNode
 		if id == node.ID || inForce.Config.Replica(id) != nil {
 			continue
 		}
-		if other, err := s.learnt.Book.Node(id); err != nil || !s.answers(ctx, other) {
+		if other, err := r.book.learnt.Book.Node(id); err != nil || !r.ledger.answers(ctx, other) {
 			return false
 		}
 	}
@@ -117,20 +117,20 @@ func (s *Run) canAdd(ctx context.Context, e *envelope.Envelope, node plannedNode
 
 // otherCandidates returns one replica that follows the ledger for each other organisation that has none in the quorum.
 // After a recovery, one change can then add all new replicas. Their organisations agree by signing with their keys.
-func (s *Run) otherCandidates(ctx context.Context) []*founding.Member {
-	represented := map[string]bool{s.dir.organisation(): true}
-	for _, replica := range s.ledger.Config.Message.GetReplicas() {
+func (r *changeRun) otherCandidates(ctx context.Context) []*founding.Member {
+	represented := map[string]bool{r.dir.organisation(): true}
+	for _, replica := range r.ledger.Config.Message.GetReplicas() {
 		represented[replica.GetOrganisation()] = true
 	}
 	var candidates []*founding.Member
-	for _, file := range s.folder.members {
+	for _, file := range r.folder.members {
 		organisation := file.member.Organisation
 		for _, node := range file.member.Nodes {
-			if represented[organisation] || !s.ledger.confirms(file.member, node) {
+			if represented[organisation] || !r.ledger.confirms(file.member, node) {
 				continue
 			}
-			canFollow := s.ledger.isCandidate(node.ID) && !s.ledger.isOvertaken(node.ID)
-			if canFollow && s.waitUntilFollowing(ctx, node) == nil {
+			canFollow := r.ledger.isCandidate(node.ID) && !r.ledger.isOvertaken(node.ID)
+			if canFollow && r.waitUntilFollowing(ctx, node) == nil {
 				candidates = append(candidates, memberWith(organisation, node))
 				represented[organisation] = true
 			}
@@ -147,8 +147,8 @@ func memberWith(organisation string, node founding.MemberNode) *founding.Member 
 const startWithin = 5 * time.Second
 
 // waitUntilFollowing waits, at most for --timeout, until a running replica follows the ledger.
-func (s *Run) waitUntilFollowing(ctx context.Context, replica founding.MemberNode) error {
-	network, err := netdir.Load(s.dir.path)
+func (r *changeRun) waitUntilFollowing(ctx context.Context, replica founding.MemberNode) error {
+	network, err := netdir.Load(r.dir.path)
 	if err != nil {
 		return err
 	}
@@ -157,18 +157,18 @@ func (s *Run) waitUntilFollowing(ctx context.Context, replica founding.MemberNod
 		return err
 	}
 	startedBy := time.Now().Add(startWithin)
-	for !s.answers(ctx, node) {
+	for !r.ledger.answers(ctx, node) {
 		if time.Now().After(startedBy) || sleep.For(ctx, rereadEvery) != nil {
 			return fmt.Errorf("it does not answer at %s", node.Address)
 		}
 	}
-	limit, err := s.desk.Ledger.Limit()
+	limit, err := r.desk.Ledger.Limit()
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	if s.desk.Nodes.WaitReady(ctx, node.ID) != nil {
+	if r.desk.Nodes.WaitReady(ctx, node.ID) != nil {
 		return fmt.Errorf("it is not ready after %s; \"lacre doctor --details\" shows its progress", limit)
 	}
 	return nil

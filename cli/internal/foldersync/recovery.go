@@ -60,7 +60,7 @@ func (r RecoveryRequest) removal() (removal, error) {
 	return named, nil
 }
 
-// A recoveryRun is one run of `network sync --lost`.
+// A recoveryRun is a run of an organisation that recovers a network.
 type recoveryRun struct {
 	*Run
 	request RecoveryRequest
@@ -74,19 +74,21 @@ type recoveryRun struct {
 
 // Recover takes the next steps of a recovery. If the survivors' locks forbid one, the error is a
 // [recovery.RefusedError].
-func (s *Run) Recover(ctx context.Context, request RecoveryRequest) error {
+func (r *Run) Recover(ctx context.Context, request RecoveryRequest) error {
 	named, err := request.removal()
 	if err != nil {
 		return err
 	}
-	r := &recoveryRun{Run: s, request: request, named: named}
-	if err := r.advance(ctx); err != nil {
+	if err := advanceRecovery(ctx, r, request, named); err != nil {
 		return err
 	}
-	return s.folder.publishAddresses(s.dir) // the new machines will need them
+	return r.folder.publishAddresses(r.dir) // the new machines will need them
 }
 
-func (r *recoveryRun) advance(ctx context.Context) error {
+// advanceRecovery publishes the organisation's lock, makes or signs the draft, and applies the final copy, as far as
+// the folder allows. named has the replicas that request names.
+func advanceRecovery(ctx context.Context, run *Run, request RecoveryRequest, named removal) error {
+	r := &recoveryRun{Run: run, request: request, named: named}
 	replicas, err := r.dir.replicasExcept(r.named.Lost)
 	if err != nil {
 		return err
@@ -95,6 +97,7 @@ func (r *recoveryRun) advance(ctx context.Context) error {
 	if resumed, err := r.resume(replicas); resumed || err != nil {
 		return err
 	}
+
 	if err := r.findBasis(replicas); err != nil {
 		return err
 	}
@@ -235,7 +238,7 @@ func (r *recoveryRun) currentDrafts() []*proposal {
 	return slices.DeleteFunc(r.folder.proposals(r.before), func(p *proposal) bool { return !r.isCurrent(p) })
 }
 
-// agreedDrafts returns the current drafts that remove the replicas that the command line names.
+// agreedDrafts returns the current drafts that remove the replicas that the request names.
 func (r *recoveryRun) agreedDrafts() []*proposal {
 	return slices.DeleteFunc(r.currentDrafts(), func(p *proposal) bool { return !p.removal.equal(r.named) })
 }

@@ -97,13 +97,14 @@ func (r *recoveryRun) adviseOnEarlierLocks(missing []string) {
 	var earlier []string
 	for _, file := range r.folder.recoveryFiles {
 		lock, err := state.ParseRecoveryLock(file.statement)
-		if err == nil && slices.Contains(missing, lock.GetNodeId()) && lock.GetHead().GetHeight() < r.before.Config.Height {
+		isAwaited := err == nil && slices.Contains(missing, lock.GetNodeId())
+		if isAwaited && lock.GetHead().GetHeight() < r.before.Config.Height {
 			earlier = append(earlier, lock.GetNodeId())
 		}
 	}
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(earlier))) {
-		r.user.Say("the folder has a lock of %s from before the configuration in force; ask its owner. A replica whose "+
-			"ledger or backup is that old counts as lost: all then give %s", id, r.named.withLost(earlier...))
+		r.user.Say("the folder has a lock of %s from before the configuration in force; ask its owner. A replica "+
+			"whose ledger or backup is that old counts as lost: all then give %s", id, r.named.withLost(earlier...))
 	}
 }
 
@@ -134,7 +135,8 @@ func (r *recoveryRun) checkRegistered(archive *datadir.Archive) error {
 		"backup", strings.Join(refused, " and "))
 	own := r.own.config.NodeID
 	if !slices.Contains(refused, own) {
-		return remedy.With(cause, fmt.Sprintf("such a replica counts as lost: all give %s", r.named.withLost(refused...)))
+		return remedy.With(cause, fmt.Sprintf("such a replica counts as lost: all give %s",
+			r.named.withLost(refused...)))
 	}
 	others := slices.DeleteFunc(continuing, func(id string) bool { return id == own })
 	return remedy.With(cause, fmt.Sprintf("%s has that ledger, so it must continue alone: all give %s",

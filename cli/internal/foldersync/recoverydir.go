@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -269,4 +270,9 @@ func (l *localReplica) makeFinal(p *proposal) (*finalCopy, error) {
 		return nil, err
 	}
 	return &finalCopy{proposal: p, wrapper: wrapper}, nil
+}
+
+func isAbsent(path string) bool {
+	_, err := os.Lstat(path)
+	return errors.Is(err, fs.ErrNotExist)
 }

@@ -22,7 +22,7 @@ import (
 	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
 
-// This file has the steps on a stopped replica that the commands without a folder take too.
+// This file has the steps on a replica's files that the commands without a folder take too.
 
 // JoinLedger creates the data directory of a new node in dir, if the node is a replica and has none.
 func JoinLedger(dir string, node founding.MemberNode, networkID digest.Digest) error {
@@ -50,8 +50,8 @@ func LockReplica(user User, c replica.Config, ifOutdated string) (*envelope.Enve
 		return nil, err
 	}
 	if quiet {
-		user.Say("warning: %s has an outdated disk, as after a restore, so a recovery with this lock may drop certified "+
-			"blocks; %s if another replica survives with its own disk", c.NodeID, ifOutdated)
+		user.Say("warning: %s has an outdated disk, as after a restore, so a recovery with this lock may drop "+
+			"certified blocks; %s if another replica survives with its own disk", c.NodeID, ifOutdated)
 	}
 	return lock, nil
 }
@@ -63,7 +63,11 @@ func NotesOfDraft(ctx context.Context, user User, archive *datadir.Archive,
 	if err != nil {
 		return nil, err
 	}
-	note := &batch.Note{AsOf: notation.Time(time.Now()), Configurations: proofOfSigners(ctx, user, archive), Header: header}
+	note := &batch.Note{
+		AsOf:           notation.Time(time.Now()),
+		Configurations: proofOfSigners(ctx, user, archive),
+		Header:         header,
+	}
 	return []*batch.Note{note}, nil
 }
 

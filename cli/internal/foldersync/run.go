@@ -11,17 +11,15 @@ import (
 	"github.com/lacre-metrology/lacre/operate/signers"
 )
 
-// A Run is one turn of an organisation. It serves for one call of [Run.Sync], [Run.Recover] or [Run.AddNodes].
+// A Run is one turn of an organisation. It serves for one call of [Run.Sync], [Run.Recover] or [Run.AddNodes], and has
+// the state that all procedures share.
 type Run struct {
-	desk    Desk
-	user    User
-	request Request
+	desk Desk
+	user User // desk.User
 
 	dir     *organisationDir
 	folder  *SharedFolder
 	plan    *nodePlan
-	ledger  *ledgerView // nil until the ledger is read
-	learnt  founding.Lesson
 	awaited []string
 }
 
@@ -55,40 +53,39 @@ type Request struct {
 	AdminPorts func() (founding.Admin, error)
 }
 
+func (r Request) isDrafting() bool { return len(r.Founders) > 0 }
+
 // Sync takes the next steps of a founding, of joining, or of a change, whichever the organisation is in.
-func (s *Run) Sync(ctx context.Context, request Request) error {
-	s.request = request
-	signedDraft, err := s.publishOwnFiles()
+func (r *Run) Sync(ctx context.Context, request Request) error {
+	signedDraft, err := r.publishOwnFiles()
 	if err != nil {
 		return err
 	}
 
 	switch {
-	case s.dir.hasNetwork():
-		return s.advanceChanges(ctx, signedDraft)
-	case len(request.Founders) > 0:
-		return s.draftFounding()
-	case s.isJoining(signedDraft):
-		return s.advanceJoin(ctx)
+	case r.dir.hasNetwork():
+		return advanceChange(ctx, r, request.Fingerprint, signedDraft)
+	case !request.isDrafting() && r.isJoining(signedDraft):
+		return advanceJoin(ctx, r, request)
 	default:
-		return s.advanceFounding(ctx, signedDraft)
+		return advanceFounding(ctx, r, request, signedDraft)
 	}
 }
 
 // Awaited returns what a later run needs. It is empty if the procedure is complete.
-func (s *Run) Awaited() []string { return s.awaited }
+func (r *Run) Awaited() []string { return r.awaited }
 
-// givenKeysOrRoot returns the keys that the user has named, or else the root key if the organisation's directory has it.
-func (s *Run) givenKeysOrRoot() KeyList {
-	if given := s.desk.Keys.Given(); !given.isEmpty() {
+// givenKeysOrRoot returns the keys that the user has named, or else the root key if the directory has it.
+func (r *Run) givenKeysOrRoot() KeyList {
+	if given := r.desk.Keys.Given(); !given.isEmpty() {
 		return given
 	}
-	return KeyList{Files: s.dir.rootKeyFiles()}
+	return KeyList{Files: r.dir.rootKeyFiles()}
 }
 
 // signWith signs a statement with every key of list. basis must authorise the keys.
-func (s *Run) signWith(ctx context.Context, list KeyList, basis *signers.Basis, e *envelope.Envelope) error {
-	return s.desk.Keys.Each(ctx, list, func(name string, key crypto.Signer) error {
+func (r *Run) signWith(ctx context.Context, list KeyList, basis *signers.Basis, e *envelope.Envelope) error {
+	return r.desk.Keys.Each(ctx, list, func(name string, key crypto.Signer) error {
 		return signers.Sign(basis, e, name, key)
 	})
 }
@@ -96,26 +93,53 @@ func (s *Run) signWith(ctx context.Context, list KeyList, basis *signers.Basis, 
 // publishOwnFiles publishes those of the organisation's files that the folder lacks, so that deleting them from the
 // folder only causes a delay. A file that fails does not hold back the others. It returns the founding draft that the
 // organisation has signed, or nil.
-func (s *Run) publishOwnFiles() (*founding.Draft, error) {
+func (r *Run) publishOwnFiles() (*founding.Draft, error) {
 	var failures []error
-	signedDraft, err := s.publishSignedFounding()
+	signedDraft, err := r.publishSignedFounding()
 	if err != nil {
 		failures = append(failures, err)
 	}
-	for _, path := range s.dir.memberFiles() {
-		if err := s.folder.PublishMember(path); err != nil {
+	for _, path := range r.dir.memberFiles() {
+		if err := r.folder.PublishMember(path); err != nil {
 			failures = append(failures, err)
 		}
 	}
-	failures = append(failures, s.folder.publishAddresses(s.dir), s.publishPlan())
+	failures = append(failures, r.folder.publishAddresses(r.dir), r.publishPlan())
 	return signedDraft, errors.Join(failures...)
 }
 
 // await notes what a later run needs, such as "the signature of institute".
-func (s *Run) await(what ...string) {
+func (r *Run) await(what ...string) {
 	for _, item := range what {
-		if !slices.Contains(s.awaited, item) {
-			s.awaited = append(s.awaited, item)
+		if !slices.Contains(r.awaited, item) {
+			r.awaited = append(r.awaited, item)
 		}
 	}
+}
+
+// askToSign reports whether the user agrees to sign what this run has drafted and shown. Such a draft has not been in
+// the folder, so there is no fingerprint to compare.
+func (r *Run) askToSign() (bool, error) {
+	if r.givenKeysOrRoot().isEmpty() {
+		r.await("your signature: give the root key with --key or --signer")
+		return false, nil
+	}
+	agreed, err := r.user.AskYes("To sign this for " + r.dir.organisation() + ", type yes:\n")
+	if !agreed {
+		r.await("your signature")
+	}
+	return agreed, err
+}
+
+// publishPlan publishes what the organisation has signed for its plan.
+func (r *Run) publishPlan() error {
+	for _, signed := range r.plan.Statements {
+		if err := r.folder.publish(r.dir.organisation()+"-node.dsse", signed); err != nil {
+			return err
+		}
+	}
+	if r.plan.Change == nil {
+		return nil
+	}
+	return r.folder.publish(r.dir.organisation()+".dsse", r.plan.Change)
 }

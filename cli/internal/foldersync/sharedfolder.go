@@ -216,6 +216,12 @@ func (f *SharedFolder) addressFilesOf(networkID string) []*addressFile {
 	return slices.DeleteFunc(files, func(file *addressFile) bool { return file.Book.NetworkID != networkID })
 }
 
+// authenticAddressFiles returns the address files that an active node has signed.
+func (f *SharedFolder) authenticAddressFiles(ledger *ledgerView) []*addressFile {
+	files := slices.Clone(f.addressFiles)
+	return slices.DeleteFunc(files, func(file *addressFile) bool { return !ledger.isAuthentic(file) })
+}
+
 // changesNaming returns one copy of each change whose configuration has an organisation. They are not verified.
 func (f *SharedFolder) changesNaming(organisation string) []*envelope.Envelope {
 	var changes []*envelope.Envelope
