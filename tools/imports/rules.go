@@ -33,6 +33,10 @@ var mustNotReach = []struct{ from, to []string }{
 		[]string{"services/public", "services/mirror"},
 		[]string{prefix + "services/ledger"},
 	},
+	{ // the protocol between organisations knows no command line
+		[]string{"cli/internal/foldersync"},
+		[]string{prefix + "cli/internal/base", "github.com/spf13/cobra", "github.com/spf13/pflag"},
+	},
 }
 
 // check returns the violations of the layers and of the lists above.

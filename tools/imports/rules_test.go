@@ -87,3 +87,17 @@ func TestCoreReachesNoNetwork(t *testing.T) {
 		}
 	}
 }
+
+func TestTheFolderProtocolReachesNoCommandLine(t *testing.T) {
+	for dependency, allowed := range map[string]bool{
+		prefix + "cli/internal/base":     false,
+		"github.com/spf13/cobra":         false,
+		"github.com/spf13/pflag":         false,
+		prefix + "cli/internal/drafting": true,
+	} {
+		protocol := listed{ImportPath: prefix + "cli/internal/foldersync", Deps: []string{dependency}}
+		if faults := layout(t).check([]listed{protocol}); (len(faults) == 0) != allowed {
+			t.Errorf("%s: got %v, want allowed = %t", dependency, faults, allowed)
+		}
+	}
+}
