@@ -31,7 +31,8 @@ type trouble struct {
 	fault            action
 	delay, remaining int
 	end              func()   // not nil while the fault lasts
-	unfinished       []func() // repeats the commands that were awaiting something meanwhile
+	syncs            []func() // repeat the syncs that ran meanwhile
+	awaiting         bool     // one of those was awaiting something
 }
 
 // scheduleFault chooses when a fault begins, and how long it lasts.
@@ -77,8 +78,10 @@ func (n *network) endFault() bool {
 	n.note("the fault ends")
 	t.end()
 	n.pause(recoveryTime)
-	for _, repeat := range t.unfinished {
-		repeat()
+	if t.awaiting {
+		for _, repeat := range t.syncs {
+			repeat()
+		}
 	}
 	return true
 }

@@ -133,7 +133,7 @@ func TestSimulation(t *testing.T) {
 			t.Parallel()
 			child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestSimulation$",
 				"-test.timeout="+hangLimit.String(), "-history="+h.String(), "-dir="+workDir(t, h, "simulation"))
-			child.Env = append(os.Environ(), "GOMAXPROCS=1")
+			child.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=400") // both save processor time
 			if said, err := child.CombinedOutput(); err != nil {
 				t.Errorf("%v\n%s", err, said)
 			}

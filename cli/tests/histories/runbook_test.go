@@ -162,7 +162,7 @@ func isAwaiting(said string) bool { return strings.Contains("\n"+said, "\nawaite
 // try runs a line on a machine. If it fails during a fault, the operators end the fault and repeat the line.
 func (r *runbook) try(m *machine, line string) (string, error) {
 	r.advanceFault()
-	if !isSync(line) && len(r.trouble.unfinished) > 0 {
+	if !isSync(line) && r.trouble.awaiting {
 		r.endFault()
 	}
 	said, err := r.attempt(m, line)
@@ -172,8 +172,9 @@ func (r *runbook) try(m *machine, line string) (string, error) {
 			return said, nil
 		}
 	}
-	if r.trouble.end != nil && isSync(line) && isAwaiting(said) {
-		r.trouble.unfinished = append(r.trouble.unfinished, func() { _, _ = r.attempt(m, line) })
+	if r.trouble.end != nil && isSync(line) {
+		r.trouble.awaiting = r.trouble.awaiting || isAwaiting(said)
+		r.trouble.syncs = append(r.trouble.syncs, func() { _, _ = r.attempt(m, line) })
 	}
 	return said, err
 }
