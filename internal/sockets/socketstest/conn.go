@@ -94,7 +94,7 @@ func (c *conn) Write(b []byte) (n int, err error) {
 			err = net.ErrClosed
 		case passed(c.writeDeadline):
 			err = os.ErrDeadlineExceeded
-		case c.peer.closed:
+		case c.peer.closed && c.hasAllArrived():
 			err = &net.OpError{Op: "write", Net: "tcp", Addr: c.peer.local, Err: syscall.EPIPE}
 		default:
 			c.send(b)
@@ -102,6 +102,12 @@ func (c *conn) Write(b []byte) (n int, err error) {
 		}
 	})
 	return n, err
+}
+
+// hasAllArrived reports whether nothing that the peer has done is still in flight. Until then, this end cannot know that
+// the peer has closed the connection.
+func (c *conn) hasAllArrived() bool {
+	return !c.link().Cut && (len(c.received) == 0 || passed(c.received[len(c.received)-1].arrival))
 }
 
 func (c *conn) send(b []byte) {
