@@ -268,16 +268,23 @@ robustness: robustness-programs ## inject faults for DURATION (default: 60s) usi
 .PHONY: histories
 needs.histories := openssl strace
 histories: build ## run the runbooks in HISTORIES (default: 4) random orders from SEED, or in the one HISTORY
-	$(GO_TEST) -count=1 -timeout 0 -parallel $(or $(JOBS),3) -v ./cli/tests/histories -args -bin '$(CURDIR)/bin' \
-		-cases -histories $(or $(HISTORIES),4) -seed $(or $(SEED),$$RANDOM) -history '$(HISTORY)'
+	$(GO_TEST) -count=1 -timeout 0 -parallel $(or $(JOBS),3) -v ./cli/tests/histories -run TestHistories -args \
+		-bin '$(CURDIR)/bin' -cases -histories $(or $(HISTORIES),4) -seed $(or $(SEED),$$RANDOM) -history '$(HISTORY)'
+
+.PHONY: simulation
+needs.simulation := openssl
+simulation: ## simulate every pair of runbooks and HISTORIES (default: 100) more histories from SEED, or the one HISTORY
+	$(IN_MEMORY) $(GO_TEST) -count=1 -timeout 0 -v ./cli/tests/histories -run TestSimulation -args -cases -pairs \
+		-procedures 5 -histories $(or $(HISTORIES),100) -seed $(or $(SEED),$$RANDOM$$RANDOM) -history '$(HISTORY)'
 
 .PHONY: campaigns
 needs.campaigns := spin gcc openssl strace
-campaigns: ## run the long pre-release suites (tamper, join, soak, histories, robustness, fuzz-campaign); takes several hours
+campaigns: ## run the long pre-release suites (tamper, join, soak, histories, simulation, robustness, fuzz-campaign); takes several hours
 	$(MAKE) tamper
 	$(MAKE) join
 	$(MAKE) soak
 	$(MAKE) histories HISTORIES=50
+	$(MAKE) simulation HISTORIES=2000
 	$(MAKE) robustness DURATION=60m
 	$(MAKE) robustness DURATION=30m ROBUSTNESS='-round-trip 300ms -loss 0.02'
 	$(MAKE) robustness DURATION=20m ROBUSTNESS='-ordering bft -replicas 7 -lineup liars'

@@ -262,35 +262,64 @@ func TestAHistoryIsAFunctionOfItsSeed(t *testing.T) {
 	}
 }
 
-// missingPairs returns the possible pairs of procedures that none of the histories runs back to back.
-func missingPairs(histories []history, simulated bool) (missing []string) {
-	seen := map[string]bool{ // these are impossible
-		"raise-version raise-version":             true,
-		"add-organisation add-organisation":       true,
-		"remove-organisation remove-organisation": true,
-	}
-	for _, h := range histories {
-		for i := 1; i < len(h.steps); i++ {
-			seen[h.steps[i-1].procedure.kind+" "+h.steps[i].procedure.kind] = true
-		}
-	}
+// A pairSet holds pairs of procedures.
+type pairSet map[[2]string]bool
+
+// possiblePairs returns the pairs of procedures that can run back to back.
+func possiblePairs(simulated bool) pairSet {
+	pairs := pairSet{}
 	for _, first := range kindsOf(simulated) {
 		for _, second := range kindsOf(simulated) {
-			if pair := first + " " + second; !seen[pair] {
-				missing = append(missing, pair)
-			}
+			pairs[[2]string{first, second}] = true
 		}
 	}
-	return missing
+	for _, once := range []string{"raise-version", "add-organisation", "remove-organisation"} {
+		delete(pairs, [2]string{once, once})
+	}
+	return pairs
+}
+
+// in returns those of the pairs that a history runs back to back.
+func (p pairSet) in(h history) pairSet {
+	found := pairSet{}
+	for i := 1; i < len(h.steps); i++ {
+		if pair := [2]string{h.steps[i-1].procedure.kind, h.steps[i].procedure.kind}; p[pair] {
+			found[pair] = true
+		}
+	}
+	return found
+}
+
+func (p pairSet) remove(h history) {
+	for pair := range p.in(h) {
+		delete(p, pair)
+	}
+}
+
+// coverPairs returns few histories that together run every possible pair. It tries the seeds from the given one, and
+// first takes only histories that have no pair in common.
+func coverPairs(seed uint64, length int, simulated bool) (cover []history) {
+	const triesPerRound = 10_000
+	missing := possiblePairs(simulated)
+	for wanted := length - 1; wanted > 0; wanted-- {
+		for range triesPerRound {
+			if h := generate(seed, length, simulated); len(missing.in(h)) >= wanted {
+				cover = append(cover, h)
+				missing.remove(h)
+			}
+			seed++
+		}
+	}
+	return cover
 }
 
 func TestEveryProcedureFollowsEveryOther(t *testing.T) {
-	var histories []history
-	for seed := range uint64(2000) {
-		histories = append(histories, generate(seed, 10, false))
+	missing := possiblePairs(false)
+	for _, h := range coverPairs(1, 5, false) {
+		missing.remove(h)
 	}
-	if missing := missingPairs(histories, false); len(missing) > 0 {
-		t.Errorf("no history has these procedures back to back: %q", missing)
+	if len(missing) > 0 {
+		t.Errorf("no history has these procedures back to back: %v", missing)
 	}
 }
 

@@ -1,14 +1,15 @@
-// Package histories tests that every runbook works on a network with a past. It generates a sequence of operators'
-// procedures from a seed, and runs the commands of docs/operate on the network of the deployment guide while a meter
-// sends samples.
+// Package histories tests that every runbook works on a network with a past, and on a bad day. A seed generates a
+// sequence of operators' procedures, with faults and a meter's traffic. The commands of docs/operate then run on the
+// network of the deployment guide, either as real processes or in a simulation.
 //
 // Source: docs/testing.md, "Operators' histories".
 //
 // Invariants:
 //   - The model knows only which organisations and nodes exist. Every command comes from a page of the manual.
-//   - A command that is killed and run again either finishes its work or reports that the work is done.
-//   - After each procedure, receipts arrive and `lacre status` agrees. The web site, the mirror and a new time stamp
-//     have the newest records. At the end, every receipt verifies and the audit passes.
+//   - A command that is interrupted and run again either finishes its work or reports that the work is done.
+//   - After each procedure, `lacre status` says that the network can measure, and every sample gets its answer. The web
+//     site, the mirror and a new time stamp have the newest records.
+//   - At the end, every receipt is on the ledger unless a recovery dropped its block, and the audit passes.
 package histories
 
 import (
@@ -29,6 +30,7 @@ var (
 	seedFlag    = flag.Uint64("seed", 1, "seed of the first generated history; later seeds count up from it")
 	countFlag   = flag.Int("histories", 0, "number of histories to generate")
 	lengthFlag  = flag.Int("procedures", 10, "number of procedures in a generated history")
+	pairsFlag   = flag.Bool("pairs", false, "also run histories in which every procedure follows every other")
 	casesFlag   = flag.Bool("cases", false, "also run the histories that once failed")
 	historyFlag = flag.String("history", "", "run only this history, as a failure printed it")
 	dirFlag     = flag.String("dir", "", "simulate the history in this process, and in this empty directory")
@@ -70,8 +72,15 @@ func chosen(t *testing.T, fixed []string, simulated bool) (all []history) {
 	for i := range uint64(*countFlag) {
 		all = append(all, generate(*seedFlag+i, *lengthFlag, simulated))
 	}
-	t.Logf("%d histories; %d possible pairs of procedures do not run back to back", len(all),
-		len(missingPairs(all, simulated)))
+	if *pairsFlag {
+		all = append(all, coverPairs(*seedFlag+uint64(*countFlag), *lengthFlag, simulated)...)
+	}
+
+	missing := possiblePairs(simulated)
+	for _, h := range all {
+		missing.remove(h)
+	}
+	t.Logf("%d histories; %d possible pairs of procedures do not run back to back", len(all), len(missing))
 	return all
 }
 
@@ -127,7 +136,7 @@ func TestSimulation(t *testing.T) {
 		simulate(t, mustParse(t, *historyFlag), *dirFlag)
 		return
 	}
-	*casesFlag = *casesFlag || *countFlag == 0
+	*casesFlag = *casesFlag || *countFlag == 0 && !*pairsFlag
 	for _, h := range chosen(t, simulatedCases, true) {
 		t.Run(fmt.Sprint(h.seed), func(t *testing.T) {
 			t.Parallel()

@@ -1,6 +1,7 @@
 package histories
 
 import (
+	"bytes"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -20,12 +21,17 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/tlog"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/sockets"
 	"github.com/lacre-metrology/lacre/internal/supervisor"
 	"github.com/lacre-metrology/lacre/internal/testwait"
+	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/daemon"
 	"github.com/lacre-metrology/lacre/platform/trustfile"
@@ -443,6 +449,14 @@ func (n *network) verify() {
 	n.sh(n.dir, "lacre audit --network %s", m.dir())
 	trusted, err := trustfile.Read(filepath.Join(m.dir(), "trust"))
 	n.must(err)
+	directory, err := netdir.Load(m.dir())
+	n.must(err)
+	own, err := directory.NodeIdentity(m.nodes[replica].id)
+	n.must(err)
+	connection, err := directory.Dial(m.nodes[replica].id, own)
+	n.must(err)
+	defer connection.Close()
+
 	for _, path := range n.receipts() {
 		if slices.Contains(n.dropped, path) {
 			continue
@@ -450,10 +464,23 @@ func (n *network) verify() {
 		text, err := os.ReadFile(path)
 		n.must(err)
 		if _, report := receipt.Verify(text, trusted); report.Verdict != receipt.Verified {
-			n.t.Errorf("%s: %s, %s", path, report.Verdict, report.Conclusion)
+			n.t.Fatalf("%s: %s, %s", path, report.Verdict, report.Conclusion)
 		}
+		n.until(path+" is on the ledger", func() error { return n.findRecord(connection, text) })
 	}
 	n.checkRefusals()
+}
+
+// findRecord checks that a replica has the record of a receipt, at the receipt's index.
+func (n *network) findRecord(replica grpc.ClientConnInterface, receiptText []byte) error {
+	proof, err := tlog.ParseProof(receiptText)
+	n.must(err)
+	request := &ledgerv1.GetRecordRequest{Index: proof.Index}
+	answer, err := ledgerv1.NewLedgerServiceClient(replica).GetRecord(n.t.Context(), request)
+	if err != nil {
+		return err // the replica may not have the newest block yet
+	}
+	return testwait.Final(testwait.Want(bytes.Equal(answer.GetRecord(), proof.Extra), "record %d differs", proof.Index))
 }
 
 // play runs a history on a platform, in an empty directory.

@@ -204,8 +204,7 @@ func (n *network) moveToCold(args []string) {
 	}
 	n.sh(n.dir, "cp %s/network.json meter", n.machine("operator").dir())
 	n.sh(n.dir, "lacre meter simulate south --network meter --passes 50")
-	n.pause(2 * time.Second)
-	n.awaitReceipts() // the age is in ledger time
+	n.setTraffic(busy) // the newest blocks never move
 	n.systemctl(m, []string{"restart", "lacre-ledger@" + m.nodes[replica].id})
 	n.until("raw vectors have moved", func() error {
 		moved, err := filepath.Glob(filepath.Join(m.cold, "*.raw"))
