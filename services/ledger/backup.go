@@ -43,6 +43,13 @@ func (h backupHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		*to = uint32(n)
 	}
+
+	// A ledger that is restored without its newest certificates may be unable to prove its configurations.
+	if err := h.ledger.archive.Flush(); err != nil {
+		http.Error(w, "store the newest certificates: "+err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+
 	w.Header().Set("Content-Type", "application/x-tar")
 	stream := &stalling{to: w, control: http.NewResponseController(w)}
 	to := bufio.NewWriterSize(stream, backup.ChunkBytes)

@@ -70,6 +70,25 @@ func verified(t *testing.T, dir string) uint64 {
 	return report.Blocks
 }
 
+// Without its certificates, a restored ledger cannot prove its configurations to the signers of a recovery.
+func TestABackupHasTheNewestCertificate(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, statetest.Options{})
+		for _, id := range four {
+			c.nodes[id].config.Admin.Listen = c.address()
+		}
+		c.start(four...)
+		via := c.leader(four...)
+		c.approve(via)
+		c.measure(via, c.register(via, "meter-1"), 1)
+
+		want := c.nodes[via].service.ledger.collector.Newest().Block.Height
+		if got := c.backUp(via, filepath.Join(t.TempDir(), "backup")).CertifiedHeight; got < want {
+			t.Errorf("the backup is certified up to block %d, want %d", got, want)
+		}
+	})
+}
+
 // A replica is backed up while it works, and again upon that; its disk is lost,
 // and it comes back from the backup. It signs nothing up to what it may have
 // signed.
@@ -103,9 +122,8 @@ func testC7_ReplicaFromABackupKeepsQuiet(t *testing.T) {
 	}
 	copying.Wait()
 	c.same(four...)
-	c.until("it has written a certificate above the genesis block's", func() bool { // which it does behind
-		newest, ok, err := n.service.ledger.store.NewestCertificate()
-		return err == nil && ok && newest.Height > 0
+	c.until("it has a certificate above the genesis block's", func() bool {
+		return n.service.ledger.collector.Newest().Block.Height > 0
 	})
 	held := c.backUp(old, dir)
 	if blocks := verified(t, dir); blocks != held.Height+1 || held.NodeID != old ||

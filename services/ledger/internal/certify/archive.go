@@ -18,6 +18,8 @@ const keepInterval = time.Second
 type Archive struct {
 	store *storage.Store
 
+	flushing sync.Mutex // held for a whole Flush, so that only one removes certificates from new
+
 	mu  sync.Mutex
 	new []storage.Certificate // certificates not yet on disk, ascending by height
 }
@@ -39,16 +41,20 @@ func (a *Archive) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-ticker.C:
-			if err := a.flush(); err != nil {
+			if err := a.Flush(); err != nil {
 				return err
 			}
 		case <-ctx.Done():
-			return a.flush()
+			return a.Flush()
 		}
 	}
 }
 
-func (a *Archive) flush() error {
+// Flush writes the certificates that are only in memory to disk.
+func (a *Archive) Flush() error {
+	a.flushing.Lock()
+	defer a.flushing.Unlock()
+
 	a.mu.Lock()
 	batch := a.new
 	a.mu.Unlock()

@@ -168,7 +168,7 @@ func TestArchiveKeepsTheFirstCertificateOfAHeight(t *testing.T) {
 	a.Keep(Certified{Block: n.Store.Blocks[1], Text: []byte("one")})
 	a.Keep(Certified{Block: n.Store.Blocks[3], Text: []byte("three")})
 	check("in memory")
-	if err := a.flush(); err != nil {
+	if err := a.Flush(); err != nil {
 		t.Fatal(err)
 	}
 	check("on disk")
