@@ -19,11 +19,13 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/plural"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
@@ -67,6 +69,9 @@ func (e *RefusedError) Unwrap() error { return e.Err }
 // and describes its effects. The locks must come from ReadLocks.
 func Draft(archive *datadir.Archive, locks []*envelope.Envelope, o Order, issuedAt time.Time) (*Recovery, error) {
 	inForce, plan, err := archive.PlanRecovery(locks)
+	if reason.Of(err) == reason.InvalidStatement {
+		err = remedy.Instead(err, "use the newest lock of every survivor, and the ledger that has their blocks")
+	}
 	if err != nil {
 		return nil, &RefusedError{err}
 	}

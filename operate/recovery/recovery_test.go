@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/recovery"
 	"github.com/lacre-metrology/lacre/platform/config"
@@ -213,6 +214,9 @@ func whatMayBeCertifiedStays(s stopped) {
 	_, err := s.draft(recovery.Order{}, s.file(s.ids[0]), s.file(s.ids[1], elsewhere))
 	if refused := (*recovery.RefusedError)(nil); !errors.As(err, &refused) {
 		s.Errorf("drafted with %v, want a refusal", err)
+	}
+	if !remedy.ReplacesGeneral(err) {
+		s.Errorf("%v gets the remedy for a statement, but nothing was submitted", err)
 	}
 }
 
