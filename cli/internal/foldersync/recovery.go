@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -324,7 +325,7 @@ func (r *recoveryRun) confirmAndSign(ctx context.Context, p *proposal) error {
 	if err != nil {
 		return err
 	}
-	if answer != "yes" && !isFingerprintOf(answer, p.digest()) {
+	if !strings.EqualFold(answer, "yes") && !isFingerprintOf(answer, p.digest()) {
 		r.user.Say("not signed")
 		return nil
 	}
