@@ -13,6 +13,9 @@ var (
 	readOut = regexp.MustCompile(`fingerprint ([0-9 ]{47})\n`)
 )
 
+// noAnswer is the input of an officer who answers every prompt with an empty line.
+const noAnswer = " "
+
 // An officer reads a command's output, and answers its prompts.
 type officer struct {
 	input string // a digest or a fingerprint, as the drafter read it out
@@ -55,7 +58,7 @@ func (o *officer) Write(p []byte) (int, error) {
 	}
 	for _, question := range prompt.FindAllStringSubmatch(o.screen.String(), -1)[o.answered:] {
 		answer := o.input
-		if question[1] == "yes" {
+		if question[1] == "yes" && answer != noAnswer {
 			answer = "yes"
 		}
 		_, _ = fmt.Fprintln(o.keyboard, answer) // the command may have been killed

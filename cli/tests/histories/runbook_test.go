@@ -51,6 +51,10 @@ type runbook struct {
 	folder string
 	words  []string // pairs of a text in the page and its replacement
 	typed  string   // the answer to a prompt, unless the command signs a statement
+	// drafter has read out the fingerprint in typed.
+	drafter *machine
+	// declines is set while the manual says not to sign.
+	declines bool
 	// adapt, if not nil, changes a command in a way that the text around the block describes.
 	adapt func(m *machine, command string) string
 }
@@ -193,6 +197,9 @@ func (r *runbook) attempt(m *machine, line string) (string, error) {
 		command = strings.Replace(command, "-o lacre-ledger -g lacre-ledger", "", 1)
 	}
 	digest := r.typed
+	if r.declines {
+		digest = noAnswer
+	}
 	if strings.HasPrefix(command, "lacre statement sign ") { // the drafter reads it out
 		digest = strings.TrimSpace(r.sh(r.folder, "lacre statement show --digest %s", words[3]))
 		command = strings.ReplaceAll(command, "$DIGEST", digest)
@@ -215,6 +222,7 @@ func (r *runbook) attempt(m *machine, line string) (string, error) {
 	r.notePosts(m)
 	if fingerprint := readOut.FindStringSubmatch(said); fingerprint != nil {
 		r.typed = fingerprint[1]
+		r.drafter = m
 	}
 	if interrupted && done.MatchString(said) || isAwaiting(said) {
 		return said, nil
