@@ -1,6 +1,7 @@
 package histories
 
 import (
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,9 +13,12 @@ import (
 func (n *network) recoverByRootKeys(args []string) {
 	lost := []*machine{n.machine(args[0]), n.machine(args[1])}
 	survivors := n.others(lost...)
+	n.holdFault()
 	if len(args) > 2 {
 		n.stop(n.machine(args[2]).nodes[replica].id, syscall.SIGKILL)
+		traffic := n.meter.traffic
 		n.awaitReceipts()
+		n.setTraffic(traffic)
 	}
 	n.lose(lost...)
 	n.status(survivors[0], "not yes", func(answer string) bool { return !strings.Contains(answer, "Yes") })
@@ -25,6 +29,18 @@ func (n *network) recoverByRootKeys(args []string) {
 	r.adapt = withOwnNodes
 	r.rest()
 	n.replaced(lost...)
+}
+
+// holdFault usually keeps the step's fault until releaseFault, because few faults matter while the replicas are stopped.
+func (n *network) holdFault() {
+	if n.rng.IntN(4) > 0 {
+		n.trouble.delay = math.MaxInt
+	}
+}
+
+// releaseFault lets a fault that is still to come begin within the next commands.
+func (n *network) releaseFault() {
+	n.trouble.delay = min(n.trouble.delay, n.rng.IntN(3)*n.rng.IntN(8))
 }
 
 var awaitedDrafter = regexp.MustCompile(`awaited: the draft of (\S+)`)
@@ -39,16 +55,19 @@ func (r *runbook) continueSurvivors() {
 	for _, m := range survivors {
 		said = r.syncRecovery(m, locking[1])
 	}
-	i := len(survivors) - 1 // the last survivor has drafted, unless it names another
+	i := slices.Index(survivors, r.drafter)
 	if awaited := awaitedDrafter.FindStringSubmatch(said); awaited != nil {
 		i = slices.IndexFunc(survivors, func(m *machine) bool { return m.nodes[replica].id == awaited[1] })
+	}
+	if i < 0 {
+		r.t.Fatalf("no survivor has drafted, and the last one names no drafter:\n%s", said)
 	}
 	drafter := survivors[i]
 	others := slices.Concat(survivors[:i], survivors[i+1:])
 
 	signing := r.next()
 	said = r.syncRecovery(drafter, signing[0])
-	if !readOut.MatchString(said) {
+	if r.drafter != drafter {
 		r.t.Fatalf("the %s did not draft:\n%s", drafter.name, said)
 	}
 	for _, m := range r.cast["university"] {
@@ -70,6 +89,7 @@ func (r *runbook) continueSurvivors() {
 			r.t.Fatalf("the %s did not apply the recovery:\n%s", m.name, said)
 		}
 	}
+	r.releaseFault()
 	r.cast["drafter"] = one(drafter)
 	r.lines(applying[1:]...)
 	r.cast["institute"] = one(drafter) // for the remaining steps

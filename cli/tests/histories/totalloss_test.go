@@ -26,27 +26,24 @@ var (
 func (n *network) loseEverything(args []string) {
 	outdated := n.machine(args[0])
 	survivors := n.others(outdated)
+	traffic := n.meter.traffic
+	n.holdFault()
 	if len(args) == 1 {
 		n.backUp(args)
 	}
 	lost := n.prepareDecisions(survivors[0])
-	var kept []string
-	for _, m := range survivors {
-		n.awaitReceipts()
-		kept = n.receipts()
-		n.sh(n.dir, "lacre network wait %s %s --timeout 3m", m.dir(), m.nodes[replica].id)
-		n.backUp([]string{m.name})
-	}
+	kept := n.backUpInTurn(survivors)
 	parts := cast{"university": one(outdated), "survivors": survivors, "signers": survivors[:len(n.machines)/2+1],
 		"authority": one(n.machine("authority")), "institute": one(survivors[0])}
 	r := n.open("incidents.md", "All machines are lost", parts, lost.words...)
 	restoring, deciding := r.next(), r.next()
 	n.open("incidents.md", "All machines are lost", parts, lost.words...).lines(deciding...)
 	n.awaitReceipts()
+	n.setTraffic(traffic)
 	n.destroyAll()
-	beforeLoss := n.receipts()
 
 	r.restoreAll(restoring, outdated)
+	beforeLoss := n.receipts()
 	n.open("incidents.md", "Recovery by root keys", cast{"university": one(outdated), "survivors": survivors},
 		"replica-authority,replica-university", outdated.nodes[replica].id).continueSurvivors()
 	lost.check(n, survivors[0], false)
@@ -67,24 +64,32 @@ func (n *network) loseEverything(args []string) {
 // running, although they have seen blocks that the recovery drops.
 func (n *network) loseLedgers([]string) {
 	survivors := n.others()
-	var kept []string
+	traffic := n.meter.traffic
+	n.holdFault()
+	kept := n.backUpInTurn(survivors)
+	n.awaitReceipts()
+	n.setTraffic(traffic)
 	for _, m := range survivors {
+		n.loseDisk(m)
+	}
+
+	r := n.open("incidents.md", "All machines are lost", cast{})
+	r.restoreAll(r.next(), nil)
+	beforeLoss := n.receipts()
+	n.open("incidents.md", "Recovery by root keys", cast{"survivors": survivors},
+		"replica-authority,replica-university", "none").continueSurvivors()
+	n.checkReceiptsAfterLoss(kept, beforeLoss)
+}
+
+// backUpInTurn makes backups of different ages. It returns the receipts whose records the newest one has.
+func (n *network) backUpInTurn(machines []*machine) (kept []string) {
+	for _, m := range machines {
 		n.awaitReceipts()
 		kept = n.receipts()
 		n.sh(n.dir, "lacre network wait %s %s --timeout 3m", m.dir(), m.nodes[replica].id)
 		n.backUp([]string{m.name})
 	}
-	n.awaitReceipts()
-	for _, m := range survivors {
-		n.loseDisk(m)
-	}
-	beforeLoss := n.receipts()
-
-	r := n.open("incidents.md", "All machines are lost", cast{})
-	r.restoreAll(r.next(), nil)
-	n.open("incidents.md", "Recovery by root keys", cast{"survivors": survivors},
-		"replica-authority,replica-university", "none").continueSurvivors()
-	n.checkReceiptsAfterLoss(kept, beforeLoss)
+	return kept
 }
 
 // destroyAll destroys every machine. The organisations keep their sticks and backups, and the meter keeps running.
@@ -105,9 +110,12 @@ func (r *runbook) restoreAll(block []string, outdated *machine) {
 			r.t.Fatalf("at the %s: %s\n%s", m.name, block[0], said)
 		}
 	}
-	r.lines(block[1])
+
+	locking := *r // a delayed command may be repeated later, and must not sign then either
+	locking.declines = true
+	locking.lines(block[1])
 	for _, m := range r.machines {
-		said, err := r.try(m, block[1])
+		said, err := locking.try(m, block[1])
 		if isTold := lostAdvice.MatchString(said); err != nil || isTold != (m == outdated) {
 			r.t.Fatalf("the %s is outdated: %t, but was told: %v\n%s", m.name, m == outdated, err, said)
 		}
@@ -177,9 +185,19 @@ func (n *network) checkReceiptsAfterLoss(kept, beforeLoss []string) {
 			n.t.Fatalf("%s: %v\n%s", path, err, said)
 		default:
 			n.dropped = append(n.dropped, path)
+			n.meter.forget(path)
 		}
 	}
 	if len(n.dropped) == droppedEarlier {
 		n.t.Fatal("the recovery dropped no receipt")
 	}
+}
+
+// forget ends the wait for the capture that has a receipt. The SDK rightly refuses to return one that was dropped.
+func (d *device) forget(receiptFile string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.pending = slices.DeleteFunc(d.pending, func(c capture) bool {
+		return filepath.Base(receiptFile) == fmt.Sprintf("%020d.receipt", c.ticket.Counter)
+	})
 }
