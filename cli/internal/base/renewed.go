@@ -87,7 +87,8 @@ func (t *Target) serverCheck(ctx context.Context, pinned identity.SPKI) identity
 var rosters sync.Map
 
 type sharedRoster struct {
-	mu     sync.Mutex // held during a read, so that concurrent handshakes need only one
+	// turn has an element during a read, so that concurrent handshakes need only one. It guards the other fields.
+	turn   chan struct{}
 	newest *roster.Roster
 	readAt time.Time
 }
@@ -98,10 +99,12 @@ func (t *Target) recentRoster(ctx context.Context) *roster.Roster {
 	if err != nil {
 		return nil
 	}
-	stored, _ := rosters.LoadOrStore(fmt.Sprint(*network, t.Server, t.spki), new(sharedRoster))
+	empty := &sharedRoster{turn: make(chan struct{}, 1)}
+	stored, _ := rosters.LoadOrStore(fmt.Sprint(*network, t.Server, t.spki), empty)
 	shared := stored.(*sharedRoster) //nolint:errcheck // the only type stored.
-	shared.mu.Lock()
-	defer shared.mu.Unlock()
+	shared.turn <- struct{}{}        // unlike a mutex, this lets simulated time pass
+	defer func() { <-shared.turn }()
+
 	if time.Since(shared.readAt) < rosterReuse {
 		return shared.newest
 	}
