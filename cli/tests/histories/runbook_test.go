@@ -151,6 +151,9 @@ func (r *runbook) command(m *machine, line string) string {
 	if _, isSimulated := r.platform.(*simulation); isSimulated { // encryption takes a second on purpose
 		line = strings.Replace(line, " --encrypt", "", 1)
 	}
+	if r.trouble.end != nil && strings.HasPrefix(line, "lacre network wait ") { // it may last as long as the fault
+		line += " --timeout 20s"
+	}
 	if r.adapt != nil {
 		line = r.adapt(m, line)
 	}
