@@ -4,7 +4,9 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"os"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -88,5 +90,55 @@ func TestSimulateLetsGoroutinesFinish(t *testing.T) {
 			<-time.After(time.Second)
 			finished = true
 		}()
+	})
+}
+
+func TestRoutesDecideWhatArrives(t *testing.T) {
+	var link atomic.Pointer[Link]
+	link.Store(&Link{})
+	routes := func(caller string, _ netip.AddrPort) Link {
+		if caller != "node" {
+			return Link{}
+		}
+		return *link.Load()
+	}
+	SimulateLoopback(t, routes, func(t *testing.T) {
+		must := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		const address = "127.0.0.1:7000"
+		listener, err := sockets.Listen(net.ListenConfig{}, address)
+		must(err)
+		defer listener.Close()
+		near, err := sockets.Dial(sockets.WithCaller(t.Context(), "node"), net.Dialer{}, address)
+		must(err)
+		defer near.Close()
+		far, err := listener.Accept()
+		must(err)
+		defer far.Close()
+
+		for _, step := range []struct {
+			link       Link
+			sent, want string // want is what arrives within a second
+		}{
+			{Link{}, "a", "a"},
+			{Link{Delay: 1500 * time.Millisecond}, "b", ""},
+			{Link{}, "c", "bc"},
+			{Link{Cut: true}, "d", ""},
+			{Link{}, "e", "de"},
+			{Link{Mute: true}, "f", ""},
+			{Link{}, "g", "g"},
+		} {
+			link.Store(&step.link)
+			_, err := io.WriteString(near, step.sent)
+			must(err)
+			must(far.SetReadDeadline(time.Now().Add(time.Second)))
+			if got, _ := io.ReadAll(far); string(got) != step.want { // the deadline ends it
+				t.Errorf("after %q over %+v: got %q, want %q", step.sent, step.link, got, step.want)
+			}
+		}
 	})
 }
