@@ -154,7 +154,7 @@ func (n *network) raiseVersion([]string) {
 
 // changeInFolder uses the folder of the founding, with all that earlier procedures have left in it.
 func (n *network) changeInFolder(args []string) {
-	m, days := n.machine(args[0]), 4+n.rng.IntN(360)
+	m, days := n.machine(args[0]), 4+n.step
 	r := n.open("change.md", "How every change is made", cast{"authority": one(m), "signers": n.others()[:3]},
 		"96h", fmt.Sprint(days*24, "h"))
 	r.rest()
