@@ -12,7 +12,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -48,7 +47,7 @@ type network struct {
 	failed    atomic.Pointer[error]              // see the failure method
 	dropped   []governance.Configuration         // those in droppedName; set only by load
 
-	mu    sync.Mutex // serialises queries; guards the rest
+	mu    queryLock // serialises queries; guards the rest
 	known networkFile
 	asked time.Time     // time of the last query
 	admin digest.Digest // the ledger's running digest of administrative records at that time
@@ -56,6 +55,12 @@ type network struct {
 	searched time.Time // when findFork last got an answer
 	fork     error     // its result at that time
 }
+
+// A queryLock is a mutex that is held during calls to a gateway. Waiting for a sync.Mutex would stop a simulated clock.
+type queryLock chan struct{}
+
+func (l queryLock) Lock()   { l <- struct{}{} }
+func (l queryLock) Unlock() { <-l }
 
 // networkFile is the state that is saved for the next start. It is verified again when it is loaded. Gateways are
 // stored as the tlog-proofs of their registrations.
@@ -79,7 +84,7 @@ const maxAddresses = 16
 const askNetworkEvery = 10 * time.Second
 
 func newNetwork(files outbox.Files, v *verifier) *network {
-	n := &network{files: files, verifier: v}
+	n := &network{files: files, verifier: v, mu: make(queryLock, 1)}
 	n.gateways.Store(new([]identity.SPKI))
 	n.addresses.Store(new([]string))
 	return n
