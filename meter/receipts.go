@@ -141,8 +141,9 @@ func (m *Meter) RetryRefused(counter uint64) error {
 }
 
 // Wait waits for a sample's answer, and returns its receipt or a *RefusedError. If the capture was re-signed
-// (place.go), the receipt is for its new counter. Other errors are ErrDamaged, ErrUnknownTicket and ctx.Err(). The
-// context's error is combined with a *GatewayError if the gateway refuses the meter or cannot be reached.
+// (place.go, recovery.go), the receipt is for its new counter. Other errors are ErrDamaged, ErrUnknownTicket and
+// ctx.Err(). The context's error is combined with a *GatewayError if the gateway refuses the meter or cannot be
+// reached.
 func (m *Meter) Wait(ctx context.Context, t Ticket) (Receipt, error) {
 	for {
 		if gone := m.schedule.gone(t.Counter); gone != nil {
@@ -152,11 +153,11 @@ func (m *Meter) Wait(ctx context.Context, t Ticket) (Receipt, error) {
 				return Receipt{}, fmt.Errorf("sample %d has no answer: %w", t.Counter, m.sender.without(ctx.Err()))
 			}
 		}
-		next, ok := m.renewed.Load(t.Sample)
+		next, ok := m.replacementOf(t)
 		if !ok {
 			break
 		}
-		t, _ = next.(Ticket) // the map holds only Tickets
+		t = next
 	}
 	r, err := m.load(t.Counter)
 	if err == nil && r.Sample != t.Sample {
@@ -171,4 +172,18 @@ func (m *Meter) Wait(ctx context.Context, t Ticket) (Receipt, error) {
 		return Receipt{}, &RefusedError{Refused: m.refused(refusal)}
 	}
 	return Receipt{}, fmt.Errorf("%w: counter %d: %w", ErrUnknownTicket, t.Counter, err)
+}
+
+// replacementOf returns the ticket of the sample that replaces t's, if the capture was signed again. A replacement
+// after a recovery is stored with the old sample, so it is also found after a restart.
+func (m *Meter) replacementOf(t Ticket) (Ticket, bool) {
+	if next, ok := m.renewed.Load(t.Sample); ok {
+		return next.(Ticket), true //nolint:errcheck // the map holds only Tickets.
+	}
+	refusal, err := m.box.Refusal(t.Counter)
+	if err != nil || refusal.Sample != t.Sample.String() || refusal.NewCounter <= t.Counter {
+		return Ticket{}, false
+	}
+	sample, err := digest.Parse(refusal.NewSample)
+	return Ticket{Counter: refusal.NewCounter, Sample: sample}, err == nil
 }

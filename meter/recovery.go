@@ -133,6 +133,7 @@ func (m *Meter) moveCaptures(blocks []KnownBlock, continued KnownBlock) (moved i
 		m.counts.anew.Add(1)
 		err = m.box.Refuse(outbox.Refusal{Counter: counter, Sample: old.Sample.Digest.String(),
 			Reason: string(reason.UnknownBlock), RefusedAtUnixMilli: time.Now().UnixMilli(),
+			NewCounter: ticket.Counter, NewSample: ticket.Sample.String(),
 			Detail: fmt.Sprintf("a recovery abandoned block %d; the capture was signed again as counter %d",
 				old.Sample.KnownHeight, ticket.Counter)})
 		if err != nil && !errors.Is(err, outbox.ErrNotPending) {

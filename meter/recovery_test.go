@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -172,6 +173,7 @@ func TestC8_AMeterLeavesAnAbandonedBlock(t *testing.T) {
 		// After another restart the meter knows the recovery, and takes none of the new blocks for an abandoned one.
 		must(t, m.Close())
 		m = openMeter(t, c)
+		awaitsReplacement(t, m, 1, 4)
 		head, err := m.verifier.head(r.head)
 		must(t, err)
 		_, err = m.known.insert(head)
@@ -181,6 +183,19 @@ func TestC8_AMeterLeavesAnAbandonedBlock(t *testing.T) {
 		if stats := m.Stats(); stats.Pending != 4 || stats.RefusedStored != 3 || stats.Known.Header != head.Header {
 			t.Errorf("restart %v: %+v", restart, stats)
 		}
+	}
+}
+
+// awaitsReplacement checks that the ticket of a refused sample waits for the pending sample that replaced it.
+func awaitsReplacement(t *testing.T, m *Meter, refused, pending uint64) {
+	t.Helper()
+	old, err := m.box.RefusedEntry(refused)
+	must(t, err)
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, err = m.Wait(ended, Ticket{Counter: refused, Sample: old.Sample.Digest})
+	if want := fmt.Sprintf("sample %d has no answer", pending); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
 	}
 }
 

@@ -23,6 +23,10 @@ type Refusal struct {
 	Detail             string `json:"detail,omitempty"`
 	Endpoint           string `json:"endpoint"` // the gateway that refused it
 	RefusedAtUnixMilli int64  `json:"refused_at_unix_milli"`
+
+	// The sample that replaces this one, if the meter has signed the capture again.
+	NewCounter uint64 `json:"new_counter,omitempty"`
+	NewSample  string `json:"new_sample,omitempty"` // its digest
 }
 
 // Read returns a sample from the queue. If its file is damaged, Read moves it to damaged/ so that it blocks
