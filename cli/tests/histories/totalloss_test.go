@@ -57,6 +57,8 @@ func (n *network) loseEverything(args []string) {
 	r.rest()
 	n.revoked(outdated, replica)
 	outdated.succeed(replica, outdated.nodes[replica].port)
+	outdated.cold = ""
+	outdated.backedUp = false // its backup has the replica that was replaced
 	n.checkReceiptsAfterLoss(kept, beforeLoss)
 }
 
