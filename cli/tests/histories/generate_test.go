@@ -180,13 +180,26 @@ var procedures = map[string]procedure{
 	}, (*network).raiseVersion},
 }
 
-// planRecovery chooses two lost machines and, half of the time, a survivor that lags.
-func planRecovery(m *model) ([]string, bool) {
-	args := []string{m.pick()}
-	for range 1 + m.rng.IntN(2) {
-		args = append(args, m.pick(args...))
+func planRecovery(m *model) ([]string, bool) { return m.planLoss(), true }
+
+// planLoss chooses two lost machines and, half of the time, a survivor that lags. It leaves out the spared ones.
+func (m *model) planLoss(spared ...string) (args []string) {
+	for range 2 + m.rng.IntN(2) {
+		args = append(args, m.pick(slices.Concat(spared, args)...))
 	}
-	return args, true
+	return args
+}
+
+// invitesRecovery lists the procedures after which a recovery is likelier, because it must carry over the new key or
+// configuration. Independent choices would seldom put the two together.
+var invitesRecovery = []string{"renew-tls", "replace-root-key", "change-in-folder"}
+
+// planRecoveryAfter returns a recovery that the organisation of a change survives. The meter continues as it was, so
+// on an idle network no measurement comes between the change and the loss.
+func (m *model) planRecoveryAfter(change step) step {
+	s := m.planStep(action{"recover", m.planLoss(change.procedure.args[0])})
+	s.traffic = change.traffic
+	return s
 }
 
 // sparesDisks lists the procedures that destroy no replica and need no particular one, so any replica may lose its disk
@@ -237,8 +250,14 @@ func generate(seed uint64, length int, simulated bool) history {
 	}
 	for len(h.steps) < length {
 		kind := kinds[m.rng.IntN(len(kinds))]
-		if args, ok := procedures[kind].plan(m); ok {
-			h.steps = append(h.steps, m.planStep(action{kind, args}))
+		args, ok := procedures[kind].plan(m)
+		if !ok {
+			continue
+		}
+		s := m.planStep(action{kind, args})
+		h.steps = append(h.steps, s)
+		if len(h.steps) < length && slices.Contains(invitesRecovery, kind) && m.rng.IntN(3) == 0 {
+			h.steps = append(h.steps, m.planRecoveryAfter(s))
 		}
 	}
 	return h
