@@ -9,7 +9,7 @@
 //   - A command that is interrupted and run again either finishes its work or reports that the work is done.
 //   - After each procedure, `lacre status` says that the network can measure, and every sample gets its answer. The web
 //     site, the mirror and a new time stamp have the newest records.
-//   - At the end, every receipt is on the ledger unless a recovery dropped its block, and the audit passes.
+//   - At the end, every replica has each receipt's record unless a recovery dropped its block, and the audit passes.
 package histories
 
 import (

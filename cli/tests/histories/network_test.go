@@ -446,29 +446,40 @@ func (n *network) verify() {
 	n.awaitReceipts()
 	m := n.others()[0]
 	n.sh(n.dir, "lacre network learn --network %s", m.dir())
+	kept := slices.DeleteFunc(n.receipts(), func(path string) bool { return slices.Contains(n.dropped, path) })
+	for _, holder := range n.machines {
+		n.findRecords(holder, kept)
+	}
+
 	n.sh(n.dir, "lacre audit --network %s", m.dir())
 	trusted, err := trustfile.Read(filepath.Join(m.dir(), "trust"))
 	n.must(err)
-	directory, err := netdir.Load(m.dir())
-	n.must(err)
-	own, err := directory.NodeIdentity(m.nodes[replica].id)
-	n.must(err)
-	connection, err := directory.Dial(m.nodes[replica].id, own)
-	n.must(err)
-	defer connection.Close()
-
-	for _, path := range n.receipts() {
-		if slices.Contains(n.dropped, path) {
-			continue
-		}
+	for _, path := range kept {
 		text, err := os.ReadFile(path)
 		n.must(err)
 		if _, report := receipt.Verify(text, trusted); report.Verdict != receipt.Verified {
 			n.t.Fatalf("%s: %s, %s", path, report.Verdict, report.Conclusion)
 		}
-		n.until(path+" is on the ledger", func() error { return n.findRecord(connection, text) })
 	}
 	n.checkRefusals()
+}
+
+// findRecords waits until a machine's replica has the records of the receipts in the given files.
+func (n *network) findRecords(m *machine, receipts []string) {
+	id := m.nodes[replica].id
+	directory, err := netdir.Load(m.dir())
+	n.must(err)
+	own, err := directory.NodeIdentity(id)
+	n.must(err)
+	connection, err := directory.Dial(id, own)
+	n.must(err)
+	defer connection.Close()
+
+	for _, path := range receipts {
+		text, err := os.ReadFile(path)
+		n.must(err)
+		n.until(id+" has the record of "+path, func() error { return n.findRecord(connection, text) })
+	}
 }
 
 // findRecord checks that a replica has the record of a receipt, at the receipt's index.
