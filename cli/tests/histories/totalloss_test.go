@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/supervisor"
+	"github.com/lacre-metrology/lacre/internal/testwait"
 )
 
 var (
@@ -70,10 +72,12 @@ func (n *network) loseLedgers([]string) {
 	n.holdFault()
 	kept := n.backUpInTurn(survivors)
 	n.awaitReceipts()
+	n.companionsFollow(slices.Max(n.receipts()))
 	n.setTraffic(traffic)
 	for _, m := range survivors {
 		n.loseDisk(m)
 	}
+	renewMirror := n.expectMirrorToStop()
 
 	r := n.open("incidents.md", "All machines are lost", cast{})
 	r.restoreAll(r.next(), nil)
@@ -81,6 +85,26 @@ func (n *network) loseLedgers([]string) {
 	n.open("incidents.md", "Recovery by root keys", cast{"survivors": survivors},
 		"replica-authority,replica-university", "none").continueSurvivors()
 	n.checkReceiptsAfterLoss(kept, beforeLoss)
+	renewMirror()
+}
+
+// expectMirrorToStop allows the mirror to end, because a recovery will drop some of its rows. The returned function
+// checks that it does so, and starts it with a new database.
+func (n *network) expectMirrorToStop() (renew func()) {
+	mirror := n.companions.mirror
+	if mirror == nil {
+		return func() {}
+	}
+	old := n.running[mirror.name]
+	delete(n.running, mirror.name)
+	return func() {
+		n.until("the mirror stops", func() error { return testwait.Want(hasEnded(old), "it runs") })
+		if said := supervisor.Tail(n.logOf(mirror.name), 1); !strings.Contains(said, "a recovery dropped the records") {
+			n.t.Fatalf("the mirror has ended for another reason:\n%s", said)
+		}
+		n.sh(mirror.home(), "mv lacre.db* $(mktemp -d -p %s)", n.dir)
+		n.startCompanion(mirror)
+	}
 }
 
 // backUpInTurn makes backups of different ages. It returns the receipts whose records the newest one has.
