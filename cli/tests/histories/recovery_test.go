@@ -31,7 +31,7 @@ func (n *network) recoverByRootKeys(args []string) {
 	n.replaced(lost...)
 }
 
-// holdFault usually keeps the step's fault until releaseFault, because few faults matter while the replicas are stopped.
+// holdFault usually keeps the step's fault until releaseFault, because few matter while the replicas are stopped.
 func (n *network) holdFault() {
 	if n.rng.IntN(4) > 0 {
 		n.trouble.delay = math.MaxInt
