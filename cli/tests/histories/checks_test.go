@@ -103,5 +103,6 @@ func (n *network) findRecord(replica grpc.ClientConnInterface, receiptText []byt
 	if err != nil {
 		return err // the replica may not have the newest block yet
 	}
-	return testwait.Final(testwait.Want(bytes.Equal(answer.GetRecord(), proof.Extra), "record %d differs", proof.Index))
+	isSame := bytes.Equal(answer.GetRecord(), proof.Extra)
+	return testwait.Final(testwait.Want(isSame, "record %d differs", proof.Index))
 }

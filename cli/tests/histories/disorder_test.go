@@ -66,7 +66,9 @@ func (r *runbook) actOutOfTurn(block []string) {
 
 // syncWithoutFile runs a line before a file that another organisation wrote in this step has reached the machine.
 func (r *runbook) syncWithoutFile(m *machine, line string) {
-	name, ok := r.pickPost(func(name string, p post) bool { return p.step == r.step && p.author != m && r.isPosted(name) })
+	name, ok := r.pickPost(func(name string, p post) bool {
+		return p.step == r.step && p.author != m && r.isPosted(name)
+	})
 	if !ok {
 		return
 	}

@@ -18,10 +18,8 @@ var faults map[string]func(n *network, m *machine, args []string) (end func())
 func init() { // the repair of a disk runs a procedure, which refers to the faults
 	faults = map[string]func(*network, *machine, []string) func(){
 		"stop":      (*network).stopNode,
-		"partition": func(n *network, m *machine, _ []string) func() { return n.impair(m, socketstest.Link{Cut: true}) },
-		"delay": func(n *network, m *machine, _ []string) func() {
-			return n.impair(m, socketstest.Link{Delay: time.Duration(50+n.rng.IntN(400)) * time.Millisecond})
-		},
+		"partition": (*network).partition,
+		"delay":     (*network).delay,
 		"lose-disk": (*network).wipeReplica,
 	}
 }
@@ -93,7 +91,8 @@ func (n *network) pause(d time.Duration) { n.must(sleep.For(n.t.Context(), d)) }
 
 // note adds a remark to the journal.
 func (n *network) note(format string, args ...any) {
-	_, err := fmt.Fprintf(n.journal, "%s == %s\n", time.Now().UTC().Format(time.TimeOnly), fmt.Sprintf(format, args...))
+	now := time.Now().UTC().Format(time.TimeOnly)
+	_, err := fmt.Fprintf(n.journal, "%s == %s\n", now, fmt.Sprintf(format, args...))
 	n.must(err)
 }
 
@@ -117,6 +116,14 @@ func (n *network) crash(m *machine, ids ...string) func() {
 			}
 		}
 	}
+}
+
+func (n *network) partition(m *machine, _ []string) func() {
+	return n.impair(m, socketstest.Link{Cut: true})
+}
+
+func (n *network) delay(m *machine, _ []string) func() {
+	return n.impair(m, socketstest.Link{Delay: time.Duration(50+n.rng.IntN(400)) * time.Millisecond})
 }
 
 // impair changes the links of a machine. Real processes have no such links, so they are killed instead.

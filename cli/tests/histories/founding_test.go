@@ -15,9 +15,9 @@ import (
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
-func (n *network) newMachine(name string, roles ...string) *machine {
+func (n *network) newMachine(name string) *machine {
 	m := &machine{name: name, root: filepath.Join(n.dir, name), nodes: map[string]*node{}, replaced: map[string]int{}}
-	for _, role := range roles {
+	for _, role := range rolesOf(name) {
 		m.nodes[role] = &node{role + "-" + name, n.ports()}
 	}
 	n.must(os.Mkdir(m.root, 0o700))
@@ -51,8 +51,9 @@ const passphrase = "what an officer types"
 // found starts the network of the deployment guide, and registers two meters.
 func (n *network) found(h history) {
 	n.must(os.WriteFile(filepath.Join(n.dir, "passphrase"), []byte(passphrase), 0o600))
-	n.machines = []*machine{n.newMachine("authority", replica, approval), n.newMachine("institute", replica, endorser),
-		n.newMachine("operator", replica, endorser, gateway), n.newMachine("university", replica, endorser)}
+	for _, name := range founders {
+		n.machines = append(n.machines, n.newMachine(name))
+	}
 	authority, shared := n.machines[0], n.shared()
 	n.must(os.Mkdir(shared, 0o700))
 	n.sh(n.dir, "lacre key new inspection.pem --public-out inspection.pub")

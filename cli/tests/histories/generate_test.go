@@ -13,6 +13,17 @@ import (
 
 var founders = []string{"authority", "institute", "operator", "university"}
 
+// rolesOf returns the roles of the nodes with which an organisation begins.
+func rolesOf(organisation string) []string {
+	switch organisation {
+	case "authority":
+		return []string{replica, approval}
+	case "operator":
+		return []string{replica, endorser, gateway}
+	}
+	return []string{replica, endorser}
+}
+
 // An action is a procedure or a fault with its arguments, written as in "renew-tls:authority,replica".
 type action struct {
 	kind string
@@ -202,8 +213,8 @@ func (m *model) planRecoveryAfter(change step) step {
 	return s
 }
 
-// sparesDisks lists the procedures that destroy no replica and need no particular one, so any replica may lose its disk
-// meanwhile.
+// sparesDisks lists the procedures that destroy no replica and need no particular one, so any replica may lose its
+// disk meanwhile.
 var sparesDisks = []string{"replace-root-key", "replace-ca", "replace-endorser", "replace-gateway", "raise-version",
 	"add-approval-service", "change-in-folder", "lose-address-book"}
 
@@ -212,10 +223,7 @@ func (m *model) planFault(procedure string) action {
 	victim := m.pick()
 	switch n := m.rng.IntN(8); {
 	case n < 3:
-		roles := map[string][]string{"authority": {replica, approval}, "operator": {replica, endorser, gateway}}[victim]
-		if roles == nil {
-			roles = []string{replica, endorser}
-		}
+		roles := rolesOf(victim)
 		return action{"stop", []string{victim, roles[m.rng.IntN(len(roles))]}}
 	case n < 5:
 		return action{"delay", []string{victim}}
@@ -236,8 +244,8 @@ func (m *model) planStep(procedure action) step {
 	return s
 }
 
-// generate returns the history of a seed. Even seeds use BFT, as in the rest of the robustness suite. A simulation runs
-// neither that engine nor the companions.
+// generate returns the history of a seed. Even seeds use BFT, as in the rest of the robustness suite. A simulation
+// runs neither that engine nor the companions.
 func generate(seed uint64, length int, simulated bool) history {
 	h := history{seed: seed, ordering: []string{"bft", "raft"}[seed%2], old: seed%3 == 0}
 	if simulated {

@@ -7,8 +7,8 @@
 // Invariants:
 //   - The model knows only which organisations and nodes exist. Every command comes from a page of the manual.
 //   - A command that is interrupted and run again either finishes its work or reports that the work is done.
-//   - After each procedure, `lacre status` says that the network can measure, and every sample gets its answer. The web
-//     site, the mirror and a new time stamp have the newest records.
+//   - After each procedure, `lacre status` says that the network can measure, and every sample gets its answer. The
+//     web site, the mirror and a new time stamp have the newest records.
 //   - At the end, every replica has each receipt's record unless a recovery dropped its block, and the audit passes.
 package histories
 
@@ -52,7 +52,25 @@ var cases = []string{
 }
 
 // simulatedCases are the histories that the gate simulates.
-var simulatedCases = []string{}
+var simulatedCases = []string{
+	// Each of these once left a recovered network dead.
+	"1 raft renew-tls:institute,replica/idle recover:authority,university,operator/idle",
+	"2 raft change-in-folder:institute/idle recover:authority,university/idle",
+	"3 raft lose-ledgers/idle",
+	// The backup lacked the newest certificates.
+	"4 raft lose-everything:university",
+	// The approval service was not ready for the lost decisions.
+	"100 raft move-to-cold:university lose-everything:authority/disorder/stop:operator,replica",
+	// A restarted meter reported a capture as refused, although it had signed the capture again.
+	"110 raft lose-ledgers/slow-clock recover:institute,university/fast-clock/disorder/stop:institute,replica",
+	// These have the other procedures and faults.
+	"6 raft old raise-version/lose-disk:operator add-organisation:county1/disorder/delay:authority " +
+		"replace-root-key:county1/offline/partition:institute remove-organisation:county1/idle",
+	"7 raft replace-machine:operator/offline/disorder/partition:institute join-from-snapshot:authority " +
+		"restore-machine:institute,replica/stop:operator,gateway move-replica:university/delay:university",
+	"8 raft replace-gateway/disorder replace-endorser:institute/stop:university,endorser " +
+		"add-approval-service:operator/idle restore:authority/idle lose-address-book:institute join-by-replay:operator",
+}
 
 // totalLoss destroys every machine of a network with a past. The university's backup predates the county's join.
 const totalLoss = "renew-tls:authority,replica renew-tls:university,replica renew-tls:institute,endorser " +

@@ -129,10 +129,11 @@ func (d *device) record(ctx context.Context, clockError time.Duration) (meter.Ti
 		CapturedAt: time.Now().Add(clockError),
 		ClockSync:  recordv1.ClockSync_CLOCK_SYNC_SYNCHRONISED,
 	})
+	isJustified := d.wrongClock && isAboutTime(reason.Of(err))
 	switch {
 	case err == nil:
 		d.pending = append(d.pending, capture{ticket, clockError != 0})
-	case ctx.Err() == nil && !(d.wrongClock && isAboutTime(reason.Of(err))):
+	case ctx.Err() == nil && !isJustified:
 		d.failure = fmt.Errorf("the meter did not record a capture: %w", err)
 	}
 	return ticket, err
@@ -180,7 +181,8 @@ func (n *network) checkRefusals() {
 	for refused, err := range n.meter.sdk.Refused() {
 		n.must(err)
 		isSignedAgain := strings.Contains(refused.Detail, "was signed again") && len(n.dropped) > 0
-		if !isSignedAgain && !(n.meter.wrongClock && isAboutTime(refused.Reason)) {
+		isMistimed := n.meter.wrongClock && isAboutTime(refused.Reason)
+		if !isSignedAgain && !isMistimed {
 			n.t.Errorf("a sample was refused: %+v", refused)
 		}
 	}

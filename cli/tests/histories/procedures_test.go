@@ -123,7 +123,7 @@ func (n *network) moveReplica(args []string) {
 }
 
 func (n *network) addOrganisation(args []string) {
-	m := n.newMachine(args[0], replica, endorser)
+	m := n.newMachine(args[0])
 	parts := cast{"county": one(m), "others": n.others(), "signers": n.others()[:3]}
 	r := n.open("changes/organisation-joins.md", "Add an organisation",
 		n.signers(parts, []string{"institute", "operator", "university"}), " --encrypt", "")

@@ -183,7 +183,9 @@ func serveProgram(ctx context.Context, program, config string, hangups <-chan os
 	case "lacre-approval":
 		return serve(ctx, config, hangups, log, serviceOf(approvalservice.New))
 	case "lacre-compute":
-		create := func(c compute.Config, log *slog.Logger) (*compute.Service, error) { return compute.New(ctx, c, log) }
+		create := func(c compute.Config, log *slog.Logger) (*compute.Service, error) {
+			return compute.New(ctx, c, log)
+		}
 		return serve(ctx, config, hangups, log, serviceOf(create))
 	}
 	return fmt.Errorf("the simulation cannot run %s", program)

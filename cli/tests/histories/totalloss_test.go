@@ -99,7 +99,8 @@ func (n *network) expectMirrorToStop() (renew func()) {
 	delete(n.running, mirror.name)
 	return func() {
 		n.until("the mirror stops", func() error { return testwait.Want(hasEnded(old), "it runs") })
-		if said := supervisor.Tail(n.logOf(mirror.name), 1); !strings.Contains(said, "a recovery dropped the records") {
+		said := supervisor.Tail(n.logOf(mirror.name), 1)
+		if !strings.Contains(said, "a recovery dropped the records") {
 			n.t.Fatalf("the mirror has ended for another reason:\n%s", said)
 		}
 		n.sh(mirror.home(), "mv lacre.db* $(mktemp -d -p %s)", n.dir)
