@@ -59,7 +59,7 @@ func (c *checker) assumeNothingBefore(first *item) {
 	if first.Version1 || !first.hasRunningTotals() {
 		premise = NoHiddenRestart
 	}
-	c.assumeAmount(premise, first, first, 0, first.earliestBegin(nil))
+	c.assumeAmount(premise, first, first, 0, first.earliestBegin)
 }
 
 // assumeAboutClock records whether the times of the item rest on a clock that is not synchronised. That clock may be
@@ -88,7 +88,7 @@ func (it *item) isIdleBetween(previous, next *item) bool {
 
 // assumeAboutRecords records what the item's own records leave open. previous is nil for the first item.
 func (c *checker) assumeAboutRecords(previous, it *item) {
-	begun := it.earliestBegin(previous)
+	begun := it.earliestBegin
 	if it.Version1 && it.IsValid() {
 		earliest := begun
 		if previous == nil && it.isFirstEver() {
@@ -109,18 +109,6 @@ func (c *checker) assumeAboutRecords(previous, it *item) {
 		c.assumeAmount(OneSession, it, it, begun, it.latestEnd)
 	case it.Total().rise() != 0 || it.Export().rise() != 0:
 		c.assumeTime(OneSession, it, begun, it.latestEnd)
-	}
-}
-
-// earliestBegin returns the time before which the item had not begun. previous is nil for the first item.
-func (it *item) earliestBegin(previous *item) int64 {
-	switch {
-	case it.isBeginBelieved():
-		return min(it.Begin().Time, it.earliestEnd)
-	case previous != nil:
-		return previous.earliestEnd
-	default:
-		return 0
 	}
 }
 

@@ -84,7 +84,7 @@ func (c *checker) checkItem(i int) {
 	case it.Code == ocmf2.NoSession:
 		// A reading between sessions has nothing to bill.
 	case it.isFragment():
-		if !hasTotal { // otherwise checkTotal reports any energy
+		if !hasTotal || !it.hasRunningTotals() { // otherwise checkTotal reports any energy
 			c.reportUnknownEnergy(it, next)
 		}
 	case !it.IsValid() || it.Late:
@@ -277,8 +277,8 @@ func (c *checker) checkTotal(tracker *totalTracker, it *item, voided bool) bool 
 	return true
 }
 
-// reportUnknownEnergy reports a fragment without a running total. Its session may have lasted until the item next,
-// which is nil at the end of the history.
+// reportUnknownEnergy reports a fragment that lacks a running total for a direction. Its session may have lasted until
+// the item next, which is nil at the end of the history.
 func (c *checker) reportUnknownEnergy(fragment, next *item) {
 	f := findingAbout(Fault, fragment,
 		"%s: the session has no begin or no end, so its energy is unknown", fragment.Pages())
@@ -302,7 +302,7 @@ func (c *checker) reportUnbillable(it, next *item) {
 
 // checkBilledSession reports the defects that do not keep a session from being billed.
 func (c *checker) checkBilledSession(it *item) {
-	if it.Version1 && it.HasInnerPages() && !it.filled {
+	if it.hasUnreadPages() {
 		c.report(findingAbout(Fault, it,
 			"module 1.0.0 did not read %s, so %s may be two sessions or a void one: import the records again",
 			formatPages('T', it.FirstPage()+1, it.LastPage()-1), it.Pages()))
@@ -457,10 +457,26 @@ func findingAbout(kind Kind, it *item, format string, args ...any) Finding {
 	if kind == Fault {
 		f.extendTo(it.disputedEnd) // that time may be right after all
 	}
-	if it.isFragment() {
-		f.extendTo(it.estimatedBegin()) // the session may have ended before its last reading
+	if kind == Fault && it.mayHideEarlierEnd() {
+		f.Earliest = min(f.Earliest, it.earliestBegin)
+		f.extendTo(it.estimatedBegin())
 	}
 	return f
+}
+
+// mayHideEarlierEnd reports whether a session may have ended between the item's first and last reading. That is so if
+// the end was never signed, or if the records may be those of several sessions.
+func (it *item) mayHideEarlierEnd() bool {
+	if it.isFragment() || it.Code == ocmf2.TwoSessions || it.hasUnreadPages() {
+		return true
+	}
+	// Any refusal but the meter's own report of an error can result from pairing a begin with the wrong end.
+	return it.isMultiPage() && it.IsRefusedSession() && it.Code != ocmf2.MeterError
+}
+
+// hasUnreadPages reports whether the item has inner pages that neither the module nor the importer has checked.
+func (it *item) hasUnreadPages() bool {
+	return it.Version1 && it.IsValid() && it.HasInnerPages() && !it.filled
 }
 
 // extendTo makes the finding concern the time t too, unless t is 0.

@@ -28,6 +28,7 @@ type item struct {
 	copyOf     *item // an earlier session whose energy it repeats, in whole or in part
 
 	// The remaining fields are set by assignTimes.
+	earliestBegin          int64 // the item had not begun before this time
 	earliestEnd, latestEnd int64 // both are the item's own time if that is believed
 	billedAt               int64 // the best estimate of the end, which determines the billing period
 	disputedEnd            int64 // its own time, if only clocks of the same rank contradict it; otherwise 0

@@ -31,6 +31,7 @@ func assignTimes(items []*item, fiscalReadings []*Row) {
 		it.provenLatest = it.latestEnd
 	}
 	boundEnds(items, fiscalReadings, unsynchronised)
+	boundBegins(items)
 	chooseBillingTimes(items)
 }
 
@@ -256,6 +257,18 @@ func boundByNextBegin(items []*item) {
 		if bound := nextBelieved.latestBegin(); bound >= it.earliestEnd {
 			it.latestEnd = min(it.latestEnd, bound)
 		}
+	}
+}
+
+// boundBegins sets earliestBegin. An item whose begin is not believed began after the previous one ended.
+func boundBegins(items []*item) {
+	var previousEnd int64
+	for _, it := range items {
+		it.earliestBegin = previousEnd
+		if it.isBeginBelieved() {
+			it.earliestBegin = min(it.Begin().Time, it.earliestEnd)
+		}
+		previousEnd = it.earliestEnd
 	}
 }
 

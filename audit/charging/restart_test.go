@@ -1,0 +1,74 @@
+package charging_test
+
+import (
+	"strings"
+	"testing"
+)
+
+const day = 86_400
+
+// twoRecordSession signs a session on the given day after the start of March, as a begin and an end.
+func (w *world) twoRecordSession(days, wh int64) {
+	w.now = month(3) + days*day
+	w.sign(w.reading("B", "G"))
+	w.charge(wh)
+	w.sign(w.reading("E", "G"))
+}
+
+func TestASessionWithAnUnsetClockAndNoEndMayPrecedeTheNextReadingByDays(t *testing.T) {
+	w := world{t: t, running: true, page: 1, total: 100}
+	w.twoRecordSession(0, 1)
+	w.now = month(3) + 3*day
+	w.unset = true
+	w.sign(w.reading("B", "G"))
+	w.charge(9)
+	w.now = month(3) + 8*day
+	w.unset = false
+	w.sign(w.reading("", "G"))
+	w.twoRecordSession(12, 27)
+
+	m := importer{t: t, key: key(t), version: 2}
+	m.take(w.records...)
+	if b := m.bill(month(3)+2*day, month(3)+4*day); b.Complete {
+		t.Errorf("the session without an end was in this period:\n%s", b)
+	}
+}
+
+// The begin of day 3 is paired with the end of day 8, which has the next page number and a lower export register.
+func TestASessionThatIsRefusedAcrossAResetLeavesTheTimeOfItsBeginIncomplete(t *testing.T) {
+	w := world{t: t, running: true, exports: true, page: 7, total: 100, fedBack: 50}
+	w.twoRecordSession(0, 1)
+	w.page = 1
+	w.twoRecordSession(3, 9)
+	w.page = 1
+	w.fedBack = 0
+	w.twoRecordSession(8, 27)
+	w.twoRecordSession(12, 81)
+
+	m := importer{t: t, key: key(t), version: 2}
+	m.take(w.records[:3]...)
+	m.take(w.records[5:]...)
+	if b := m.bill(month(3)+2*day, month(3)+4*day); b.Complete {
+		t.Errorf("the session of day 3 was in this period:\n%s", b)
+	}
+}
+
+// With version 1.0.0, a second result for the same begin would replace the first.
+func TestVersion1RefusesAnotherEndForAnImportedBegin(t *testing.T) {
+	w := world{t: t, running: true, page: 1, total: 100}
+	w.twoRecordSession(0, 1)
+	w.page = 1
+	w.twoRecordSession(3, 9)
+
+	m := importer{t: t, key: key(t), version: 1}
+	m.take(w.records[:2]...)
+	batch := m.take(w.records[0], w.records[3])
+	if len(batch.Import) > 0 || len(batch.Left) != 1 || !strings.Contains(batch.Left[0].Cause, "already used") {
+		t.Fatalf("the plan is %+v, want only a refusal", batch)
+	}
+
+	m.take(w.records...)
+	if b := m.bill(0, 0); !b.Complete || b.Registers[0].Amount != 10_000 {
+		t.Errorf("after an import of all records, want a complete bill of 10 Wh:\n%s", b)
+	}
+}
