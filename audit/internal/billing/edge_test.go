@@ -140,3 +140,24 @@ func TestAnotherModuleInBetweenHidesNoLaterInterval(t *testing.T) {
 		t.Errorf("counter 5 contradicts the first hour, but the bill is complete:\n%s", b)
 	}
 }
+
+// The removed meter's part of the interval is zero, but only according to a sample that is in doubt.
+func TestAnObjectionToAnEmptyIntervalMakesItsStepIncomplete(t *testing.T) {
+	empty := measured("a", 2, interval.Sample{
+		StartMinute: uint32(day.Add(time.Hour).Unix() / 60),
+		Intervals:   make([]interval.Counts, 1),
+	})
+	empty.Sample.CapturedAtUnixNano = at(time.Hour + time.Minute)
+	ledger := []*receipt.Measurement{empty, installed("b", 1)}
+	o := between(time.Hour, 2*time.Hour)
+	o.Every = Every(quarter)
+	if b := mustBill(t, o, ledger); !b.Steps[0].Complete {
+		t.Fatalf("without an objection, want a complete first step:\n%s", b)
+	}
+
+	doubt := assessed(receipt.Objection{ID: receipt.MeterDoubted})
+	b, err := assessedBillOf(o, ledger, map[*receipt.Measurement]receipt.Assessment{empty: doubt})
+	if err != nil || b.Steps[0].Complete || !b.Steps[1].Complete {
+		t.Errorf("want only the first step incomplete; got %v\n%v", err, b)
+	}
+}

@@ -288,6 +288,7 @@ func (c *chip) signUnfinished(from, until int, elapsed time.Duration) {
 	partial := c.sample(from, until)
 	partial.Intervals[until-from-1].Energy = [2]uint32{}
 	c.sign(partial, lastStart.Add(elapsed))
+	c.unfinished[c.signed[len(c.signed)-1]] = lastStart.UnixNano()
 	if c.id == decommissionedMeter || c.end.Before(c.startOf(until)) {
 		c.breaks(NothingAfterLastSample, lastStart.UnixNano(), lastStart.UnixNano()) // until the next copy arrives
 	}

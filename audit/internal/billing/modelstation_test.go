@@ -51,14 +51,15 @@ type charger struct {
 	totalAtRestart  int64       // the value of total at the latest restart of the page counter
 	begins          []time.Time // of the sessions, as they happened and as wrong clocks showed them
 	records         []*charging.Record
-	restarts        []int // indices of the records that follow a restart of the page counter
-	resetBefore     []int // indices of the sessions that follow a reset of the registers
-	resets          []int // indices of the records that follow a reset of the registers
-	firstWithNewKey int   // index of the first record that is signed with replacementKey; 0 if there is none
-	undated         []int // indices of the sessions with a wrong clock
-	broken          []int // indices of the sessions that have a fault or lack a record
-	pauses          []int // indices of the sessions that are followed by a disputed pause
-	sessionOf       []int // for each record, the index of the latest session that had begun
+	plannedBegins   []*charging.Record // the first records of the sessions that the importer has planned
+	restarts        []int              // indices of the records that follow a restart of the page counter
+	resetBefore     []int              // indices of the sessions that follow a reset of the registers
+	resets          []int              // indices of the records that follow a reset of the registers
+	firstWithNewKey int                // index of the first record that is signed with replacementKey; 0 if there is none
+	undated         []int              // indices of the sessions with a wrong clock
+	broken          []int              // indices of the sessions that have a fault or lack a record
+	pauses          []int              // indices of the sessions that are followed by a disputed pause
+	sessionOf       []int              // for each record, the index of the latest session that had begun
 }
 
 // fault is like quirk, for something that damages the latest session.
@@ -391,9 +392,10 @@ func (c *charger) importQueue(ledger *charging.Ledger, signer *ecdsa.PrivateKey,
 			batch = append(batch, queue[c.intN(done)])
 		}
 		plan, err := ledger.Plan(c.parameters(key), batch)
-		if err != nil || len(plan.Left) > 0 {
-			c.Fatal(err, plan)
+		if err != nil {
+			c.Fatal(err)
 		}
+		c.checkPlan(plan)
 		for _, m := range plan.Import {
 			if c.joinsAcrossReset(m) && c.quirk("records from both sides of a reset are joined, and left out", 1) {
 				continue
@@ -410,6 +412,23 @@ func (c *charger) importQueue(ledger *charging.Ledger, signer *ecdsa.PrivateKey,
 			c.submit(result)
 		}
 		batch = plan.Waiting
+	}
+}
+
+// checkPlan checks that the importer leaves out no record. The exception is a begin that already has a session, and
+// that a restart pairs with another end: with version 1.0.0, the second result would replace the first.
+func (c *charger) checkPlan(plan *charging.Batch) {
+	for _, m := range plan.Import {
+		if m.Session {
+			c.plannedBegins = append(c.plannedBegins, m.Records[0])
+		}
+	}
+	for _, left := range plan.Left {
+		mayHaveTwoEnds := c.version1 && len(c.restarts) > 0 && slices.Contains(c.plannedBegins, left.Record)
+		if !mayHaveTwoEnds || !strings.Contains(left.Cause, "already used by another session") {
+			c.Fatalf("the importer leaves out %v\n%s", left, strings.Join(c.log, "\n"))
+		}
+		c.logf("left out %v", left)
 	}
 }
 

@@ -283,6 +283,22 @@ func (v *variants) checkObjections() {
 		challenged := slices.ContainsFunc(v.truth, func(d delivered) bool {
 			return d.in(s.Registers[0].Amount) && !d.in(listed[receipt.OutcomeUnchallenged])
 		})
+		for _, m := range v.ledger {
+			if len(assessments[m].Objections) > 0 && v.billsUnfinished(s, m) {
+				challenged = true // an objection concerns an amount of zero too
+			}
+		}
 		v.want(b, "whether step "+s.Local+" is complete", s.Complete, v.plain.Steps[i].Complete && !challenged)
 	}
+}
+
+// billsUnfinished reports whether step s has the empty last interval of m in place of a later copy with its energy. The
+// digits of the step's amount do not show such an interval.
+func (v *variants) billsUnfinished(s Step, m *receipt.Measurement) bool {
+	start, isUnfinished := v.unfinished[m]
+	step := period{s.From.UnixNano(), s.Until.UnixNano()}
+	if !isUnfinished || !step.has(start) {
+		return false
+	}
+	return slices.ContainsFunc(v.truth, func(d delivered) bool { return d.at == start && !d.in(s.Registers[0].Amount) })
 }
