@@ -15,7 +15,8 @@ type checker struct {
 	multiPageStation         bool  // the station has signed a session in several records
 	lastBilled               *item // the latest billed session
 	importTotal, exportTotal totalTracker
-	standstills              map[int64]standstill // by running total
+	standstills              map[int64]standstill   // by running total
+	unbillable               map[beginReading]*item // the refused and late sessions so far whose begin has a time
 }
 
 // A totalTracker follows one running total from item to item.
@@ -30,6 +31,7 @@ func newChecker(items []*item) *checker {
 		items:            items,
 		multiPageStation: slices.ContainsFunc(items, (*item).isMultiPage),
 		standstills:      standstillsOf(items),
+		unbillable:       map[beginReading]*item{},
 		importTotal:      totalTracker{name: "the register", register: (*Entry).Total},
 		exportTotal:      totalTracker{name: "the export register", register: (*Entry).Export},
 	}
@@ -89,6 +91,9 @@ func (c *checker) checkItem(i int) {
 		}
 	case !it.IsValid() || it.Late:
 		c.reportUnbillable(it, next)
+		if it.Begin().Time != 0 {
+			c.unbillable[it.beginReading()] = it
+		}
 	case voided:
 		c.report(findingAbout(Fault, it, "%s: an earlier page of this session is refused: %s",
 			it.Pages(), codeName(previous.Code)))
@@ -307,6 +312,10 @@ func (c *checker) checkBilledSession(it *item) {
 			"module 1.0.0 did not read %s, so %s may be two sessions or a void one: import the records again",
 			formatPages('T', it.FirstPage()+1, it.LastPage()-1), it.Pages()))
 	}
+	if original := c.unbillable[it.beginReading()]; original != nil {
+		c.report(findingAbout(Fault, it, "%s has the same begin as session %s, which cannot be billed",
+			it.Pages(), original.Pages()))
+	}
 	if n := it.Values[ocmf2.ValueAssignmentError]; n > 0 && n <= int64(len(ocmf2.AssignmentErrors)) {
 		c.report(findingAbout(Note, it, "%s: the station reports %s for the driver's identification",
 			it.Pages(), ocmf2.AssignmentErrors[n-1]))
@@ -361,7 +370,7 @@ func (c *checker) reportEnds(fiscalReadings []*Row) {
 	if first.isFirstEver() && !c.hasEarlierReading(first, fiscalReadings) {
 		c.assumeNothingBefore(first)
 	} else {
-		if coveredFrom < first.latestBegin() && first.FirstPage() > 1 {
+		if coveredFrom < first.latestBegin() { // even T1 can have earlier pages, from before a restart
 			c.assumeAmount(NoHiddenError, first, first, coveredFrom, first.latestEnd)
 		}
 		if coveredFrom < provenFrom {

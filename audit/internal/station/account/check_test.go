@@ -71,3 +71,39 @@ func TestUnreadPagesAreAFaultFromTheBeginOfTheirSession(t *testing.T) {
 		t.Errorf("the findings are %v, want a fault from day 3", history.Findings)
 	}
 }
+
+// The pages from before the restart may report that the meter stopped counting after the fiscal reading.
+func TestAFiscalReadingBeforeT1AssumesNoErrorInEarlierPages(t *testing.T) {
+	history := Read([]Row{fiscalOnDay(0, 900), onDay(1, 5, stateS, 900, 910)})
+	coversGap := func(a Assumption) bool {
+		return a.Premise == NoHiddenError && a.Earliest <= start && a.Latest >= start+4*day
+	}
+	if !slices.ContainsFunc(history.Assumptions, coversGap) {
+		t.Errorf("the assumptions are %v, want one about errors before T1", history.Assumptions)
+	}
+}
+
+// A station without a running total signs session T1 again, with an end on day 2.
+func TestACopyOfAnUnbillableSessionIsAFault(t *testing.T) {
+	late := row(1, start, stateS)
+	late.Late = true
+	refused := row(1, start, stateS)
+	refused.Code = ocmf2.MeterError
+	reading := row(2, start+day, stateS)
+	reading.Code = ocmf2.NoSession
+	copyOnPage := func(page int64) Row {
+		r := row(page, start, stateS)
+		r.Values[ocmf2.ValueEndedAt] = start + 2*day
+		return r
+	}
+
+	for name, rows := range map[string][]Row{
+		"late":                        {late, copyOnPage(2)},
+		"late, and a page between":    {late, reading, copyOnPage(3)},
+		"refused, and a page between": {refused, reading, copyOnPage(3)},
+	} {
+		if history := Read(rows); !hasFaultOnDay(history, 2) {
+			t.Errorf("%s: the findings are %v, want a fault at the end of the copy", name, history.Findings)
+		}
+	}
+}

@@ -13,7 +13,6 @@ func markCopies(items []*item) {
 		return !it.IsValid() || it.Late || it.ImportEnergy()+it.ExportEnergy() == 0
 	})
 
-	type beginReading struct{ time, register int64 }
 	originals := map[beginReading]*item{}
 	var counted countedSessions
 	var latestOriginal, joined *item
@@ -21,7 +20,7 @@ func markCopies(items []*item) {
 		if i > 0 && it.run != sessions[i-1].run {
 			joined = counted.joinedAroundRun(sessions[i:])
 		}
-		begin := beginReading{time: it.BegunAt(), register: it.Import().Begin}
+		begin := it.beginReading()
 		sameBegin := originals[begin]
 		switch {
 		case sameBegin != nil && it.repeatsPartOf(sameBegin):
@@ -36,6 +35,13 @@ func markCopies(items []*item) {
 			counted.add(it)
 		}
 	}
+}
+
+// A beginReading identifies a session in all records that repeat its begin.
+type beginReading struct{ time, register int64 }
+
+func (it *item) beginReading() beginReading {
+	return beginReading{time: it.BegunAt(), register: it.Import().Begin}
 }
 
 // countedSessions are sessions whose running totals rise and do not overlap.
