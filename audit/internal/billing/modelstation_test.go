@@ -210,7 +210,7 @@ func simulateStation(h *history, first time.Time, resets bool) *charger {
 		if i > 0 && slices.Contains(c.resetBefore, i) {
 			c.resetRegisters()
 		}
-		if c.page == 1 && c.total == 0 { // the next session looks like the station's first
+		if i > 0 && c.looksNew() {
 			c.breaks(NoHiddenRestart, 0, c.now.UnixNano())
 		}
 		if i > 0 && running && faulty && (!c.reckless || c.exports) && h.quirk("energy flows between sessions", 16) {

@@ -45,6 +45,13 @@ func (c *charger) restartCounter() {
 	}
 }
 
+// looksNew reports whether the next session looks like the station's first, with page T1 and a register at zero.
+// Version 1.0.0 reports only one register, which is that of the session if the station has one.
+func (c *charger) looksNew() bool {
+	beginsAtZero := c.total == 0 || c.version1 && c.registers != lifeOnly
+	return c.page == 1 && beginsAtZero
+}
+
 // couldHideStall reports whether a stall in the next session could leave the ledger of a sound station. That takes a
 // restart, no energy since then, and the loss of the pages in between. It is an exception in the docs.
 func (c *charger) couldHideStall() bool {
