@@ -277,7 +277,8 @@ func (c *charger) wrongClock() func(time.Time) string {
 	case c.state == "S" && len(c.begins) > 0 && c.quirk("an unchecked clock jumps back", 2):
 		return jump(c.begins[len(c.begins)-1].Sub(c.now) - shift - 2*time.Hour)
 	case c.state != "S" && c.orderly && len(c.truth) > 2 && c.quirk("an unchecked clock jumps back", 2):
-		return jump(c.begins[0].Sub(c.now) - shift - 2*time.Hour)
+		// Before all sessions, so that at least two times refute it. Both c.begins and jump include the offset.
+		return jump(c.begins[0].Sub(c.now) - c.offset - shift - 2*time.Hour)
 	}
 	c.quirk("the clock is unset", 1)
 	return func(at time.Time) string { return stamp(time.Unix(at.Unix()%(365*86_399), 0), "U") }
