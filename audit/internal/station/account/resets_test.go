@@ -124,3 +124,17 @@ func TestASessionThatOverlapsAnotherLeavesTheTimeUntilTheNextUnsettled(t *testin
 		t.Errorf("the findings are %v, want a fault until the last session", findings)
 	}
 }
+
+// The counter restarts after the first T5. The pages suggest that T4 of day 8 follows T3, which puts the session of
+// day 1 after it.
+func TestASynchronisedSessionKeepsItsTimeIfARestartConfusesTheOrder(t *testing.T) {
+	rows := []Row{
+		onDay(3, 0, stateS, 1, 2), onDay(5, 1, stateS, 2, 5),
+		onDay(4, 8, stateS, 900, 910), onDay(5, 9, stateS, 910, 920), onDay(9, 12, stateS, 920, 930),
+	}
+	for _, s := range Read(rows).Sessions {
+		if own := rows[s.Row].EndedAt(); s.At != own || s.Earliest > own || s.Latest < own {
+			t.Errorf("the session is %+v, want it billed at its own time, %d", s, own)
+		}
+	}
+}

@@ -31,8 +31,9 @@ func assignTimes(items []*item, fiscalReadings []*Row) {
 		it.provenLatest = it.latestEnd
 	}
 	boundEnds(items, fiscalReadings, unsynchronised)
-	boundBegins(items)
 	chooseBillingTimes(items)
+	keepSynchronisedTimes(items)
+	boundBegins(items)
 }
 
 // boundEnds sets the bounds of each item's end, from the clocks that are at least as good as worst.
@@ -264,7 +265,7 @@ func boundByNextBegin(items []*item) {
 func boundBegins(items []*item) {
 	var previousEnd int64
 	for _, it := range items {
-		it.earliestBegin = previousEnd
+		it.earliestBegin = min(previousEnd, it.earliestEnd)
 		if it.isBeginBelieved() {
 			it.earliestBegin = min(it.Begin().Time, it.earliestEnd)
 		}
@@ -305,6 +306,38 @@ func chooseBillingTimes(items []*item) {
 		}
 		previous = it.billedAt
 	}
+}
+
+// keepSynchronisedTimes bills an item at its synchronised time if only other runs dispute that time, and the page
+// counter has restarted. The order of the runs is then less certain than the clock. The item's bounds widen to include
+// both possibilities, so that a bill for only a part of them is incomplete.
+func keepSynchronisedTimes(items []*item) {
+	if !hasRestart(items) {
+		return
+	}
+	runs := map[int][]*item{}
+	for _, it := range items {
+		if it.End().Clock == synchronised && it.ownTime() != 0 && it.copyOf == nil {
+			runs[it.run] = append(runs[it.run], it)
+		}
+	}
+
+	for _, run := range runs {
+		for i, agreesWithRun := range findUndisputed(run) {
+			if it := run[i]; agreesWithRun && it.disputedEnd != 0 {
+				it.billAt(it.disputedEnd)
+			}
+		}
+	}
+}
+
+// billAt sets the item's billing time, and widens its bounds to include that time.
+func (it *item) billAt(t int64) {
+	it.billedAt = t
+	it.earliestEnd = min(it.earliestEnd, t)
+	it.latestEnd = max(it.latestEnd, t)
+	it.provenEarliest = min(it.provenEarliest, t)
+	it.provenLatest = max(it.provenLatest, t)
 }
 
 // estimatedBegin returns the stated time of the item's begin, if that is plausible and the item is billed at its
