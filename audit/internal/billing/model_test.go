@@ -66,6 +66,8 @@ type history struct {
 	disputed []int64
 	// mayHideReset is set if a station's register is reset, and a clock that is not synchronised may fail to show it.
 	mayHideReset bool
+	// sharesBegin is set if a wrong clock gives two sessions the same begin, and no running total tells them apart.
+	sharesBegin bool
 	// mayCountTwice is set if a station's register is reset, and a session may join records across a restart.
 	mayCountTwice bool
 	// broken holds the assumptions that are false in this history.
@@ -317,7 +319,7 @@ func (h *history) check(counts *census) {
 			v := h.bill(h.ledger[:arrived], p)
 			h.checkAmounts(p, arrived, v)
 			earlier, was := settled[p]
-			isWithdrawn := h.mayHideReset && !v.complete // an exception in the docs
+			isWithdrawn := (h.mayHideReset || h.sharesBegin) && !v.complete // exceptions in the docs
 			h.require(!was || earlier == v.amounts || isWithdrawn, "2: more data changed the amount of a complete bill",
 				p, arrived, v)
 			if arrived == len(h.ledger) {

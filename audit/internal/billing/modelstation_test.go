@@ -50,6 +50,7 @@ type charger struct {
 	total, exported int64       // Wh
 	totalAtRestart  int64       // the value of total at the latest restart of the page counter
 	begins          []time.Time // of the sessions, as they happened and as wrong clocks showed them
+	signedBegins    []string    // the times that the sessions' first readings show
 	records         []*charging.Record
 	plannedBegins   []*charging.Record // the first records of the sessions that the importer has planned
 	restarts        []int              // indices of the records that follow a restart of the page counter
@@ -293,6 +294,7 @@ func (c *charger) session(clock func(time.Time) string, shape int, faulty bool) 
 	amounts := c.deliver(c.now.Add(time.Hour).UnixNano(), export)
 	begin := c.read(clock, "B", 0)
 	c.begins = append(c.begins, c.now.Add(c.offset))
+	c.recordBegin(begin)
 	c.stalled = shape == 0 && faulty && !c.couldHideStall() && c.fault(quirkStall, 16)
 	if shape > 0 {
 		c.sign(begin)

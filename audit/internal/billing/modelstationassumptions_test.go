@@ -105,6 +105,16 @@ func (c *charger) shiftedClock(by time.Duration) func(time.Time) string {
 	return func(at time.Time) string { return stamp(at.Add(by), "I") }
 }
 
+// recordBegin records whether a session begins with the same time as an earlier one. Without a running total, it may
+// then be a copy, and no bill may count both.
+func (c *charger) recordBegin(begin instant) {
+	shown, _, _ := strings.Cut(begin.clock, " ") // without the state of the clock
+	if c.registers == sessionOnly && slices.Contains(c.signedBegins, shown) {
+		c.sharesBegin = true
+	}
+	c.signedBegins = append(c.signedBegins, shown)
+}
+
 // signError signs a record that repeats the begin of the latest session, and reports an error of the meter. The
 // session's other record does not show that error.
 func (c *charger) signError(begin instant) {
