@@ -295,6 +295,7 @@ func (c *charger) session(clock func(time.Time) string, shape int, faulty bool) 
 	begin := c.read(clock, "B", 0)
 	c.begins = append(c.begins, c.now.Add(c.offset))
 	c.recordBegin(begin)
+	maySignAgain := shape == 0 && !c.copyCouldHideStall()
 	c.stalled = shape == 0 && faulty && !c.couldHideStall() && c.fault(quirkStall, 16)
 	if shape > 0 {
 		c.sign(begin)
@@ -316,7 +317,7 @@ func (c *charger) session(clock func(time.Time) string, shape int, faulty bool) 
 	default:
 		c.sign(end)
 	}
-	if shape == 0 && !c.stalled && end.clock == c.usualClock(c.now) && c.quirk("a session is signed again", 8) {
+	if maySignAgain && !c.stalled && end.clock == c.usualClock(c.now) && c.quirk("a session is signed again", 8) {
 		switch {
 		case faulty && (c.orderly || c.exports) && c.fault("the copy of a session differs", 2):
 			if c.orderly {
