@@ -56,7 +56,8 @@ type charger struct {
 	restarts        []int              // indices of the records that follow a restart of the page counter
 	resetBefore     []int              // indices of the sessions that follow a reset of the registers
 	resets          []int              // indices of the records that follow a reset of the registers
-	firstWithNewKey int                // index of the first record that is signed with replacementKey; 0 if there is none
+	strays          []int              // indices of the records that follow energy between sessions
+	firstWithNewKey int                // index of the first record that is signed with replacementKey, or 0
 	undated         []int              // indices of the sessions with a wrong clock
 	broken          []int              // indices of the sessions that have a fault or lack a record
 	pauses          []int              // indices of the sessions that are followed by a disputed pause
@@ -220,6 +221,7 @@ func simulateStation(h *history, first time.Time, resets bool) *charger {
 			} else {
 				c.total += 1 + int64(h.intN(500))
 			}
+			c.strays = append(c.strays, len(c.records))
 			c.disputePause()
 		}
 		resolvable := inner && !wrongBefore && (!restarts || running && (c.state == "S" || c.page > 1))
@@ -401,7 +403,11 @@ func (c *charger) importQueue(ledger *charging.Ledger, signer *ecdsa.PrivateKey,
 		}
 		c.checkPlan(plan)
 		for _, m := range plan.Import {
-			if c.joinsAcrossReset(m) && c.quirk("records from both sides of a reset are joined, and left out", 1) {
+			if c.joinsAcross(c.resets, m) && c.quirk("records from both sides of a reset are joined, and left out", 1) {
+				continue
+			}
+			if c.joinsAcross(c.strays, m) {
+				c.logf("records from both sides of energy between sessions are joined, and left out")
 				continue
 			}
 			result := m.Result

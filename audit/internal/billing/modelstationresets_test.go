@@ -73,11 +73,12 @@ func (c *charger) recordResets() {
 	c.mayCountTwice = c.entangled && len(c.restarts) > 0
 }
 
-// joinsAcrossReset reports whether m is a valid session with records from both sides of a reset. Its amount is false,
-// but nothing tells it from a sound session in several records. The model leaves it out, as an exception in the docs.
-func (c *charger) joinsAcrossReset(m charging.Measurement) bool {
+// joinsAcross reports whether m is a valid session with records from both sides of one of the jumps of a register,
+// which are indices of the records that follow them. Its amount is false, but nothing tells it from a sound session in
+// several records. The model leaves it out, as an exception in the docs.
+func (c *charger) joinsAcross(jumps []int, m charging.Measurement) bool {
 	first := slices.Index(c.records, m.Records[0])
 	last := slices.Index(c.records, m.Records[len(m.Records)-1])
-	isBetween := func(reset int) bool { return min(first, last) < reset && reset <= max(first, last) }
-	return m.Result.Code == ocmf2.Valid && slices.ContainsFunc(c.resets, isBetween)
+	isBetween := func(jump int) bool { return min(first, last) < jump && jump <= max(first, last) }
+	return m.Result.Code == ocmf2.Valid && slices.ContainsFunc(jumps, isBetween)
 }
