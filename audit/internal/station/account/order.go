@@ -219,6 +219,9 @@ func (l *linker) mayFollow(a, b *item) bool {
 	if l.pagesOutweighClock(a, b) || beginTogether(a, b) {
 		return true
 	}
+	if l.wasReset && a.FirstPage() < a.LastPage() && a.EndedAt() < a.BegunAt() {
+		return false // its begin may be from after the reset, and its end from before
+	}
 	totalContinues := a.End().Total == b.Begin().Total
 	if l.wasReset && !totalContinues && a.End().withoutTotal().RulesOutNext(b.Begin(), &l.starts) {
 		return false

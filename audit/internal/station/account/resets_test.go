@@ -138,3 +138,22 @@ func TestASynchronisedSessionKeepsItsTimeIfARestartConfusesTheOrder(t *testing.T
 		}
 	}
 }
+
+// The importer has paired T2 from after a reset with T3 from before it, so pages and totals continue throughout.
+func TestASessionThatEndsBeforeItBeginsDoesNotBridgeAReset(t *testing.T) {
+	for _, code := range []uint32{ocmf2.Valid, ocmf2.RegisterBackwards} {
+		joined := onDay(2, 0, stateS, 10, 900)
+		joined.Code = code
+		joined.Values[ocmf2.ValueLastPage] = 3
+		joined.Values[ocmf2.ValueBegunAt] = start + 12*day
+		joined.Values[ocmf2.ValueTimeError] = 1
+		afterReset := onDay(1, 9, stateS, 0, 10)
+		rows := []Row{afterReset, joined, onDay(4, 1, stateS, 900, 910), onDay(5, 2, stateS, 910, 920)}
+
+		sessions := Read(rows).Sessions
+		i := slices.IndexFunc(sessions, func(s Session) bool { return s.Pages == "T1" })
+		if sessions[i].At != afterReset.EndedAt() {
+			t.Errorf("with code %d, T1 is %+v, want it billed at its own time", code, sessions[i])
+		}
+	}
+}
