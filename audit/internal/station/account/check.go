@@ -86,7 +86,8 @@ func (c *checker) checkItem(i int) {
 	case it.Code == ocmf2.NoSession:
 		// A reading between sessions has nothing to bill.
 	case it.isFragment():
-		if !hasTotal || !it.hasRunningTotals() { // otherwise checkTotal reports any energy
+		// checkTotal reports any energy that running totals show. A total of zero shows none after a reset.
+		if !hasTotal || !it.hasRunningTotals() || it.Total().End == 0 {
 			c.reportUnknownEnergy(it, next)
 		}
 	case !it.IsValid() || it.Late:
@@ -282,8 +283,8 @@ func (c *checker) checkTotal(tracker *totalTracker, it *item, voided bool) bool 
 	return true
 }
 
-// reportUnknownEnergy reports a fragment that lacks a running total for a direction. Its session may have lasted until
-// the item next, which is nil at the end of the history.
+// reportUnknownEnergy reports a fragment whose energy no running total shows. Its session may have lasted until the
+// item next, which is nil at the end of the history.
 func (c *checker) reportUnknownEnergy(fragment, next *item) {
 	f := findingAbout(Fault, fragment,
 		"%s: the session has no begin or no end, so its energy is unknown", fragment.Pages())

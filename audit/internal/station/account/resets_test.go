@@ -157,3 +157,13 @@ func TestASessionThatEndsBeforeItBeginsDoesNotBridgeAReset(t *testing.T) {
 		}
 	}
 }
+
+// A reset after the session would leave the same totals.
+func TestEqualTotalsOfZeroDoNotProveThatASessionWithoutAnEndWasEmpty(t *testing.T) {
+	begin := onDay(1, 0, stateS, 0, 0)
+	begin.Code = ocmf2.Incomplete
+	history := Read([]Row{begin, onDay(2, 9, stateS, 0, 10), onDay(3, 10, stateS, 10, 20)})
+	if !hasFaultOnDay(history, 4) {
+		t.Errorf("the findings are %v, want a fault between T1 and T2", history.Findings)
+	}
+}
