@@ -12,11 +12,13 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/reason"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/identity"
+	"github.com/lacre-metrology/lacre/platform/rpcerror"
 )
 
 // This file carries out the organisation's nodePlan (docs/adr/0061). A new node is registered, the other organisations
@@ -198,6 +200,7 @@ func (r *nodeRun) submitNodeStatements(ctx context.Context) error {
 			continue
 		}
 		err := r.desk.Ledger.SubmitToReplica(ctx, n.signed)
+		isRefused := rpcerror.IsPermanent(err)
 		if err != nil {
 			err = r.desk.Ledger.Submit(ctx, n.signed)
 		}
@@ -207,6 +210,9 @@ func (r *nodeRun) submitNodeStatements(ctx context.Context) error {
 			continue
 		}
 		r.user.Say("%s was not submitted: %v", n, err)
+		if !isRefused && r.isUnavailable(err) {
+			r.await("the submission of the folder's statements, once the ledger certifies blocks again")
+		}
 		if r.desk.Ledger.Unreached(err) {
 			break
 		}
@@ -215,6 +221,13 @@ func (r *nodeRun) submitNodeStatements(ctx context.Context) error {
 		return ctx.Err()
 	}
 	return r.ledger.rereadUntil(ctx, func() bool { return !slices.ContainsFunc(submitted, r.ledger.isPending) })
+}
+
+// isUnavailable reports whether a submission failed because of the network's state, and not for its content.
+func (r *nodeRun) isUnavailable(err error) bool {
+	why := reason.Of(err)
+	return r.desk.Ledger.Unreached(err) || why == reason.NotLeader || why == reason.NotReady ||
+		why == reason.NotCertified
 }
 
 // unawareOf returns the other organisations that have published no address file that lists a node.
