@@ -30,13 +30,18 @@ func (n *network) settled() {
 	n.sh(n.dir, "lacre network wait %s --timeout 3m", m.dir())
 	n.setUpCompanions()
 	if n.meter.traffic != idle {
-		earlier := n.receipts()
-		n.awaitReceipts()
-		fresh := slices.DeleteFunc(n.receipts(), func(path string) bool { return slices.Contains(earlier, path) })
-		n.companionsFollow(fresh[0])
+		n.checkProgress()
 	}
 	yes := fmt.Sprintf("Yes: %d of %[1]d replicas are signing", len(n.machines))
 	n.status(m, yes, func(answer string) bool { return strings.Contains(answer, yes) })
+}
+
+// checkProgress checks that a further sample gets a receipt, and that the companions reach its record.
+func (n *network) checkProgress() {
+	earlier := n.receipts()
+	n.awaitReceipts()
+	fresh := slices.DeleteFunc(n.receipts(), func(path string) bool { return slices.Contains(earlier, path) })
+	n.companionsFollow(fresh[0])
 }
 
 // status waits until the first line of a machine's status is as expected.
@@ -55,7 +60,7 @@ func (n *network) status(m *machine, want string, expected func(answer string) b
 // verify checks the evidence of the whole history.
 func (n *network) verify() {
 	n.setTraffic(idle)
-	n.awaitReceipts()
+	n.checkProgress()
 	m := n.others()[0]
 	n.sh(n.dir, "lacre network learn --network %s", m.dir())
 	kept := slices.DeleteFunc(n.receipts(), func(path string) bool { return slices.Contains(n.dropped, path) })

@@ -7,8 +7,8 @@
 // Invariants:
 //   - The model knows only which organisations and nodes exist. Every command comes from a page of the manual.
 //   - A command that is interrupted and run again either finishes its work or reports that the work is done.
-//   - After each procedure, `lacre status` says that the network can measure, and every sample gets its answer. The
-//     web site, the mirror and a new time stamp have the newest records.
+//   - After each procedure, `lacre status` says that the network can measure. Unless the meter is idle, every sample
+//     gets its answer, and the web site, the mirror and a new time stamp have the newest records.
 //   - At the end, every replica has each receipt's record unless a recovery dropped its block, and the audit passes.
 package histories
 
@@ -21,6 +21,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/internal/testneed"
+	"github.com/lacre-metrology/lacre/internal/testshort"
 	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 )
@@ -63,6 +64,8 @@ var simulatedCases = []string{
 	"100 raft move-to-cold:university lose-everything:authority/disorder/stop:operator,replica",
 	// A restarted meter reported a capture as refused, although it had signed the capture again.
 	"110 raft lose-ledgers/slow-clock recover:institute,university/fast-clock/disorder/stop:institute,replica",
+	// A sync reported success, although the ledger had no leader and did not take the folder's statements.
+	"98677148 raft replace-machine:institute/disorder/stop:operator,replica",
 	// These have the other procedures and faults.
 	"6 raft old raise-version/lose-disk:operator add-organisation:county1/disorder/delay:authority " +
 		"replace-root-key:county1/offline/partition:institute remove-organisation:county1/idle",
@@ -149,6 +152,7 @@ const hangLimit = testwait.Patience
 // them it runs the fixed cases.
 func TestSimulation(t *testing.T) {
 	testtier.Integration(t)
+	testshort.StartsProcesses(t)
 	testneed.Packages(t, "openssl")
 	if *dirFlag != "" {
 		simulate(t, mustParse(t, *historyFlag), *dirFlag)

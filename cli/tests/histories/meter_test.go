@@ -178,6 +178,9 @@ func (n *network) receipts() []string {
 
 // checkRefusals checks that the meter has put a sample aside only for its time, or because a recovery dropped blocks.
 func (n *network) checkRefusals() {
+	if files, err := filepath.Glob(n.dir + "/meter/meters/south/outbox/refused/*.json"); err != nil || len(files) > 0 {
+		n.t.Errorf("samples of the second meter were refused: %v, %v", files, err)
+	}
 	for refused, err := range n.meter.sdk.Refused() {
 		n.must(err)
 		isSignedAgain := strings.Contains(refused.Detail, "was signed again") && len(n.dropped) > 0
