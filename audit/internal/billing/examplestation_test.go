@@ -3,6 +3,7 @@ package billing
 import (
 	"encoding/hex"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -105,6 +106,20 @@ func TestAClockThatJumpsBackAfterALostPageHidesNoGap(t *testing.T) {
 	list := e.sessions(sessionOnly, "ixbiiii")
 	if b := mustBill(t, between(90*time.Minute, 150*time.Minute), list); b.Complete {
 		t.Errorf("the lost session ended in this period:\n%s", b)
+	}
+}
+
+// The page counter restarts after the second session, and the pages suggest an order that contradicts the clock.
+func TestTheNoteOnASessionThatKeepsItsSynchronisedTime(t *testing.T) {
+	e := &examples{t: t}
+	list := e.sessions(lifeOnly, "vvxvvxv")
+	for i, page := range []int64{3, 5, 4, 5, 9} {
+		list[i].Result.Values[ocmf2.ValueFirstPage] = page
+		list[i].Result.Values[ocmf2.ValueLastPage] = page
+	}
+	text := mustBill(t, Options{}, list).String()
+	if !strings.Contains(text, "is billed at its own time") || strings.Contains(text, "is billed by its pages") {
+		t.Errorf("want a note that the session is billed at its own time:\n%s", text)
 	}
 }
 

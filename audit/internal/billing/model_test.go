@@ -58,7 +58,8 @@ type history struct {
 	tolerance int64
 	// canaries holds the assessments of the test signals on the ledger. Their energy is not in the truth.
 	canaries map[*receipt.Measurement]receipt.Assessment
-	// unfinished holds the samples whose last interval was signed before it had any energy, with that interval's start.
+	// unfinished holds the samples whose last interval was signed before it had any energy, with that interval's
+	// start.
 	unfinished map[*receipt.Measurement]int64
 	// damaged holds the times for which data is lost or the device misbehaved. All other bills must become complete.
 	damaged []period

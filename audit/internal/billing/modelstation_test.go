@@ -403,10 +403,11 @@ func (c *charger) importQueue(ledger *charging.Ledger, signer *ecdsa.PrivateKey,
 		}
 		c.checkPlan(plan)
 		for _, m := range plan.Import {
-			if c.joinsAcross(c.resets, m) && c.quirk("records from both sides of a reset are joined, and left out", 1) {
+			spansReset := c.joinsAcross(c.resets, m)
+			if spansReset && c.quirk("records from both sides of a reset are joined, and left out", 1) {
 				continue
 			}
-			if c.joinsAcross(c.strays, m) {
+			if c.joinsAcross(c.strays, m) && c.joinsAcross(c.restarts, m) {
 				c.logf("records from both sides of energy between sessions are joined, and left out")
 				continue
 			}

@@ -59,8 +59,8 @@ func (c *charger) couldHideStall() bool {
 	return hasRunningTotal && !c.orderly && len(c.restarts) > 0 && c.total == c.totalAtRestart
 }
 
-// copyCouldHideStall is like couldHideStall, for a stall directly before a restart. A copy of the next session has page
-// T2, and can then seem to follow a page T1 from before the stall.
+// copyCouldHideStall is like couldHideStall, for a stall directly before a restart. A copy of the next session has
+// page T2, and can then seem to follow a page T1 from before the stall.
 func (c *charger) copyCouldHideStall() bool { return c.stalled && c.couldHideStall() }
 
 // hideRestart returns the indices of some records around a restart, without which the page numbers show no gap.

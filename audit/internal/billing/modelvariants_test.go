@@ -292,13 +292,14 @@ func (v *variants) checkObjections() {
 	}
 }
 
-// billsUnfinished reports whether step s has the empty last interval of m in place of a later copy with its energy. The
-// digits of the step's amount do not show such an interval.
+// billsUnfinished reports whether step s has the empty last interval of m in place of a later copy with its energy.
+// The digits of the step's amount do not show such an interval.
 func (v *variants) billsUnfinished(s Step, m *receipt.Measurement) bool {
 	start, isUnfinished := v.unfinished[m]
 	step := period{s.From.UnixNano(), s.Until.UnixNano()}
 	if !isUnfinished || !step.has(start) {
 		return false
 	}
-	return slices.ContainsFunc(v.truth, func(d delivered) bool { return d.at == start && !d.in(s.Registers[0].Amount) })
+	isLeftOut := func(d delivered) bool { return d.at == start && !d.in(s.Registers[0].Amount) }
+	return slices.ContainsFunc(v.truth, isLeftOut)
 }

@@ -268,6 +268,9 @@ func (b *billBuilder) reportUndated(m *billedMeter, s *account.Session) {
 	if boundsInPeriod && !onlyClaimsPeriod {
 		finding.Kind = account.Note
 		finding.Text = s.Pages + " has no usable time, and is billed by its pages"
+		if s.DisputedEnd != 0 && s.At == s.DisputedEnd {
+			finding.Text = s.Pages + " is billed at its own time, although other pages contradict that time"
+		}
 	} else {
 		finding.Kind = account.Fault
 		finding.Text = fmt.Sprintf("%s has no usable time, so its %s may belong to another period",

@@ -15,8 +15,8 @@ type checker struct {
 	multiPageStation         bool  // the station has signed a session in several records
 	lastBilled               *item // the latest billed session
 	importTotal, exportTotal totalTracker
-	standstills              map[int64]standstill   // by running total
-	unbillable               map[beginReading]*item // the refused and late sessions so far whose begin has a time
+	standstills              map[int64]standstill     // by running total
+	unbillable               map[beginReading][]*item // the refused and late sessions so far whose begin has a time
 }
 
 // A totalTracker follows one running total from item to item.
@@ -31,7 +31,7 @@ func newChecker(items []*item) *checker {
 		items:            items,
 		multiPageStation: slices.ContainsFunc(items, (*item).isMultiPage),
 		standstills:      standstillsOf(items),
-		unbillable:       map[beginReading]*item{},
+		unbillable:       map[beginReading][]*item{},
 		importTotal:      totalTracker{name: "the register", register: (*Entry).Total},
 		exportTotal:      totalTracker{name: "the export register", register: (*Entry).Export},
 	}
@@ -86,14 +86,16 @@ func (c *checker) checkItem(i int) {
 	case it.Code == ocmf2.NoSession:
 		// A reading between sessions has nothing to bill.
 	case it.isFragment():
-		// checkTotal reports any energy that running totals show. A total of zero shows none after a reset.
+		// checkTotal reports any energy that running totals show.
+		// A total of zero proves nothing, because a reset may have followed.
 		if !hasTotal || !it.hasRunningTotals() || it.Total().End == 0 {
 			c.reportUnknownEnergy(it, next)
 		}
 	case !it.IsValid() || it.Late:
 		c.reportUnbillable(it, next)
 		if it.Begin().Time != 0 {
-			c.unbillable[it.beginReading()] = it
+			begin := it.beginReading()
+			c.unbillable[begin] = append(c.unbillable[begin], it)
 		}
 	case voided:
 		c.report(findingAbout(Fault, it, "%s: an earlier page of this session is refused: %s",
@@ -313,9 +315,12 @@ func (c *checker) checkBilledSession(it *item) {
 			"module 1.0.0 did not read %s, so %s may be two sessions or a void one: import the records again",
 			formatPages('T', it.FirstPage()+1, it.LastPage()-1), it.Pages()))
 	}
-	if original := c.unbillable[it.beginReading()]; original != nil {
-		c.report(findingAbout(Fault, it, "%s has the same begin as session %s, which cannot be billed",
-			it.Pages(), original.Pages()))
+	for _, original := range slices.Backward(c.unbillable[it.beginReading()]) {
+		if beginTogether(original, it) {
+			c.report(findingAbout(Fault, it, "%s has the same begin as session %s, which cannot be billed",
+				it.Pages(), original.Pages()))
+			break
+		}
 	}
 	if n := it.Values[ocmf2.ValueAssignmentError]; n > 0 && n <= int64(len(ocmf2.AssignmentErrors)) {
 		c.report(findingAbout(Note, it, "%s: the station reports %s for the driver's identification",
@@ -360,7 +365,10 @@ func (c *checker) reportEnds(fiscalReadings []*Row) {
 	}
 	first, last := c.items[0], c.items[len(c.items)-1]
 	c.history.Earliest = first.billedAt
-	c.history.Latest = last.billedAt
+	for _, it := range c.items {
+		c.history.Earliest = min(c.history.Earliest, it.billedAt)
+		c.history.Latest = max(c.history.Latest, it.billedAt)
+	}
 
 	coveredFrom, coveredUntil := c.coveredTime(fiscalReadings, unchecked)
 	provenFrom, provenUntil := c.coveredTime(fiscalReadings, synchronised)

@@ -2,6 +2,7 @@ package account
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
@@ -105,5 +106,22 @@ func TestACopyOfAnUnbillableSessionIsAFault(t *testing.T) {
 		if history := Read(rows); !hasFaultOnDay(history, 2) {
 			t.Errorf("%s: the findings are %v, want a fault at the end of the copy", name, history.Findings)
 		}
+	}
+}
+
+// The register restarts with each session, and a wrong clock gives T1 to T3 the same begin.
+func TestRunningTotalsDistinguishASessionFromAnUnbillableOne(t *testing.T) {
+	late := withTotal(row(1, start, stateI), 1)
+	late.Late = true
+	other := withTotal(row(2, start, stateI), 2)
+	hasSameBegin := func(f Finding) bool { return strings.Contains(f.Text, "the same begin as session T1") }
+	if findings := Read([]Row{late, other}).Findings; slices.ContainsFunc(findings, hasSameBegin) {
+		t.Errorf("the findings are %v, want T2 to be a separate session", findings)
+	}
+
+	other.Late = true
+	repeated := withTotal(row(3, start, stateI), 1)
+	if findings := Read([]Row{late, other, repeated}).Findings; !slices.ContainsFunc(findings, hasSameBegin) {
+		t.Errorf("the findings are %v, want T3 to be a copy of T1", findings)
 	}
 }

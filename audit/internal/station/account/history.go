@@ -14,7 +14,7 @@ type History struct {
 	Findings         []Finding
 	Assumptions      []Assumption
 	MissingPages     []string // as in "T5 to T6"
-	Earliest, Latest int64    // the times of the first and the last page
+	Earliest, Latest int64    // the earliest and the latest time of a page
 }
 
 // Session is a charging session.

@@ -167,3 +167,13 @@ func TestEqualTotalsOfZeroDoNotProveThatASessionWithoutAnEndWasEmpty(t *testing.
 		t.Errorf("the findings are %v, want a fault between T1 and T2", history.Findings)
 	}
 }
+
+// The page counter restarts, and T5 keeps a time that is later than that of the last page.
+func TestTheTimesOfAHistoryIncludeASessionThatKeepsItsTime(t *testing.T) {
+	history := Read([]Row{
+		onDay(4, 0, stateS, 900, 910), onDay(5, 5, stateS, 910, 920), onDay(4, 2, stateS, 920, 930),
+	})
+	if history.Earliest != start || history.Latest != start+5*day {
+		t.Errorf("the history is from %d to %d, want days 0 to 5", history.Earliest, history.Latest)
+	}
+}

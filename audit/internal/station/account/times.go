@@ -288,8 +288,9 @@ func (it *item) isBeginBelieved() bool {
 	return it.isBelieved() && begin.Time != 0 && begin.Clock >= it.End().Clock
 }
 
-// chooseBillingTimes sets billedAt, which never decreases from one item to the next. It prefers the time that the
-// station stated, believed or not, then the lower bound, and then the upper bound.
+// chooseBillingTimes sets billedAt so that it never decreases from one item to the next, although
+// keepSynchronisedTimes may then move some items. It prefers the time that the station stated, believed or not, then
+// the lower bound, and then the upper bound.
 func chooseBillingTimes(items []*item) {
 	var previous int64
 	for _, it := range items {
