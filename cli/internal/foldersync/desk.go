@@ -33,7 +33,7 @@ import (
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
-// A Desk is what one organisation needs to take part in a procedure.
+// A Desk holds the dependencies with which one organisation takes part in a procedure.
 type Desk struct {
 	// Dir is the path of the organisation's directory, which "lacre init" made.
 	Dir     string

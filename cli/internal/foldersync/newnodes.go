@@ -11,7 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
 
-// A NodeRequest is what the user asks of [Run.AddNodes].
+// A NodeRequest holds the arguments of [Run.AddNodes].
 type NodeRequest struct {
 	Nodes []founding.PlannedNode
 	// Replaces has the ids of the nodes that the new ones replace.

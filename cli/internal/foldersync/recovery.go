@@ -30,7 +30,7 @@ import (
 // noneLost is the value of --lost for replicas that are split.
 const noneLost = "none"
 
-// A RecoveryRequest is what the user asks of [Run.Recover].
+// A RecoveryRequest holds the arguments of [Run.Recover].
 type RecoveryRequest struct {
 	// Lost has the ids of the lost replicas, or only the word "none".
 	Lost []string

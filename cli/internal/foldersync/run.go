@@ -40,7 +40,7 @@ func Open(desk Desk) (*Run, error) {
 	return &Run{desk: desk, user: desk.User, dir: dir, folder: folder, plan: plan}, nil
 }
 
-// A Request is what the user asks of [Run.Sync]. Its functions are called only by a step that needs their results,
+// A Request holds the arguments of [Run.Sync]. Its functions are called only by a step that needs their results,
 // because the user may repeat a command line whose files no longer exist.
 type Request struct {
 	// Fingerprint chooses the draft to sign. If it is empty, the user is asked when a signature is due.
