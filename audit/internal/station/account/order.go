@@ -165,6 +165,7 @@ func joinIntoRuns(items []*item, wasReset bool) []run {
 type linker struct {
 	byFirstPage, byLastPage map[int64][]*item
 	starts                  SessionStarts
+	sessionsFrom            map[int64]*item // valid sessions with energy, by the running total at their begin
 	latestTimeFrom          map[*item]int64 // the latest time of the item and of all items with higher pages
 	wasReset                bool            // the running total was reset, so a higher one need not be later
 
@@ -176,6 +177,7 @@ func newLinker(items []*item) *linker {
 	l := &linker{
 		byFirstPage:    map[int64][]*item{},
 		byLastPage:     map[int64][]*item{},
+		sessionsFrom:   map[int64]*item{},
 		latestTimeFrom: make(map[*item]int64, len(items)),
 		next:           map[*item]*item{},
 		previous:       map[*item]*item{},
@@ -184,6 +186,9 @@ func newLinker(items []*item) *linker {
 		l.starts.Add(it.Begin())
 		l.byFirstPage[it.FirstPage()] = append(l.byFirstPage[it.FirstPage()], it)
 		l.byLastPage[it.LastPage()] = append(l.byLastPage[it.LastPage()], it)
+		if total := it.Total(); it.IsValid() && total.Begin > 0 && total.rise() > 0 {
+			l.sessionsFrom[total.Begin] = it
+		}
 	}
 	var latest int64
 	for _, it := range slices.Backward(items) {
@@ -222,11 +227,20 @@ func (l *linker) mayFollow(a, b *item) bool {
 	if l.wasReset && a.FirstPage() < a.LastPage() && a.EndedAt() < a.BegunAt() {
 		return false // its begin may be from after the reset, and its end from before
 	}
+	if l.hasSessionBetween(a, b) {
+		return false
+	}
 	totalContinues := a.End().Total == b.Begin().Total
 	if l.wasReset && !totalContinues && a.End().withoutTotal().RulesOutNext(b.Begin(), &l.starts) {
 		return false
 	}
 	return !a.End().RulesOutNext(b.Begin(), &l.starts) && !l.predecessorRulesOut(a, b)
+}
+
+// hasSessionBetween reports whether another session counted the energy that follows a, and precedes b.
+func (l *linker) hasSessionBetween(a, b *item) bool {
+	between := l.sessionsFrom[a.End().Total]
+	return between != nil && a.IsValid() && between.End().Total <= b.Begin().Total
 }
 
 // pagesOutweighClock reports whether b follows a whatever their times. A clock that is not synchronised is no evidence

@@ -160,3 +160,16 @@ func TestEqualTimesDoNotJoinPagesWithDifferentTotals(t *testing.T) {
 		}
 	}
 }
+
+// Two meters share the page counter, which restarts once. By chance, the last session's page follows the second one's.
+// Its clock is unset, so only the running totals show that the third session is between the two.
+func TestPagesAreNotJoinedAroundAnotherSession(t *testing.T) {
+	unset := row(5, 3600, stateU)
+	unset.setTotal(Register{Code: ocmf2.Unnamed, Begin: 40, End: 1040})
+	rows := []Row{onDay(3, 0, stateS, 10, 20), onDay(4, 1, stateS, 20, 30), onDay(1, 9, stateS, 30, 40), unset}
+	for i, s := range Read(rows).Sessions {
+		if s.Row != i || !s.Valid {
+			t.Errorf("session %d is %+v, want row %[1]d", i, s)
+		}
+	}
+}
