@@ -217,6 +217,9 @@ func (p *planner) hasFollowingPage(r *run) bool {
 		if e.FirstPage() != number {
 			return false
 		}
+		if e.Code == ocmf2.NoSession && totalFalls(r.last().End(), e.Begin()) {
+			return false // that reading is from before a restart
+		}
 		return e.SameBegin(&r.first().Entry) || (begin.Comparable(e.Begin()) && p.inSequence(begin, e.Begin()))
 	}
 	if next := p.grouping.nextPage(r); next != nil && follows(&next.Entry) {
@@ -227,9 +230,11 @@ func (p *planner) hasFollowingPage(r *run) bool {
 
 // inSequence reports whether reading b can come after reading a without another session between them.
 func (p *planner) inSequence(a, b account.Point) bool {
-	totalFell := b.Total != 0 && b.Total < a.Total
-	return !totalFell && !p.grouping.rulesOutSameSession(a, b)
+	return !totalFalls(a, b) && !p.grouping.rulesOutSameSession(a, b)
 }
+
+// totalFalls reports whether b has a running total below that of a.
+func totalFalls(a, b account.Point) bool { return b.Total != 0 && b.Total < a.Total }
 
 // measurementOf returns what to submit for a run: its signed records if possible, and otherwise an extract.
 func (p *planner) measurementOf(r *run) Measurement {

@@ -72,3 +72,24 @@ func TestVersion1RefusesAnotherEndForAnImportedBegin(t *testing.T) {
 		t.Errorf("after an import of all records, want a complete bill of 10 Wh:\n%s", b)
 	}
 }
+
+// The last page before a restart is a reading between sessions, and the next session has an unset clock. The reading
+// has the number of that session's end, which has not arrived yet.
+func TestAReadingFromBeforeARestartDoesNotEndTheWaitForASession(t *testing.T) {
+	w := world{t: t, running: true, page: 1, total: 100}
+	w.twoRecordSession(0, 1)
+	w.sign(w.reading("", "G"))
+	w.page = 1
+	w.unset = true
+	w.sign(w.reading("B", "G"))
+	w.charge(4)
+	w.sign(w.reading("C", "G"))
+	w.charge(5)
+	w.sign(w.reading("E", "G"))
+
+	m := importer{t: t, key: key(t), version: 2}
+	m.take(w.records[:3]...)
+	if batch := m.take(w.records[3:5]...); len(batch.Import) > 0 || len(batch.Waiting) != 2 {
+		t.Errorf("the plan is %+v, want both records to wait", batch)
+	}
+}
