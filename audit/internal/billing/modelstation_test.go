@@ -59,6 +59,7 @@ type charger struct {
 	strays          []int              // indices of the records that follow energy between sessions
 	firstWithNewKey int                // index of the first record that is signed with replacementKey, or 0
 	undated         []int              // indices of the sessions with a wrong clock
+	claimedEnds     map[int]int64      // by session, the end that a jumping clock shows
 	broken          []int              // indices of the sessions that have a fault or lack a record
 	pauses          []int              // indices of the sessions that are followed by a disputed pause
 	sessionOf       []int              // for each record, the index of the latest session that had begun
@@ -161,7 +162,7 @@ func simulateStation(h *history, first time.Time, resets bool) *charger {
 		h.cuts = append(h.cuts, first.In(h.zone).AddDate(0, 0, 6*i).UnixNano())
 	}
 	c := &charger{history: h, registers: h.intN(5), exports: h.oneIn(3), state: "S", page: 1 + int64(h.intN(9)),
-		now: first.Add(-2 * day), total: 1 + int64(h.intN(100_000))}
+		now: first.Add(-2 * day), total: 1 + int64(h.intN(100_000)), claimedEnds: map[int]int64{}}
 	if resets && c.registers == sessionOnly { // it would have nothing to reset
 		c.registers = lifeOnly
 	}
@@ -266,10 +267,7 @@ func (c *charger) wrongClock() func(time.Time) string {
 			c.entangle()
 		}
 		c.begins = append(c.begins, c.now.Add(by))
-		if c.state != "S" { // an exception in the docs: no better clock refutes the time that the session claims
-			claimed := c.now.Add(by + time.Hour).UnixNano()
-			c.damage(claimed, claimed)
-		}
+		c.claimedEnds[len(c.truth)] = c.now.Add(by + time.Hour).UnixNano()
 		return c.shiftedClock(by)
 	}
 	switch shift := time.Duration(1+c.intN(200)) * time.Hour; {
@@ -489,6 +487,18 @@ func (c *charger) recordDamage() {
 			c.damage(before, after)
 		}
 	}
+	for i, claimed := range c.claimedEnds {
+		if c.state != "S" || c.isUnplaced(i) { // exceptions in the docs: no better clock refutes that time
+			c.damage(claimed, claimed)
+		}
+	}
+}
+
+// isUnplaced reports whether only its own clock may place session i, because the station has no running total and
+// pages may be missing on both sides of the session. A wrong time then looks like a restart of the page counter.
+func (c *charger) isUnplaced(i int) bool {
+	isBroken := func(session int) bool { return slices.Contains(c.broken, session) }
+	return c.registers == sessionOnly && isBroken(i-1) && (isBroken(i) || isBroken(i+1))
 }
 
 // soundAround returns the ends of the last sound session up to session i, and of the first after it. A sound session
