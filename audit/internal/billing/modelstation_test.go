@@ -296,7 +296,8 @@ func (c *charger) session(clock func(time.Time) string, shape int, faulty bool) 
 	c.begins = append(c.begins, c.now.Add(c.offset))
 	c.recordBegin(begin)
 	maySignAgain := shape == 0 && !c.copyCouldHideStall()
-	c.stalled = shape == 0 && faulty && !c.couldHideStall() && c.fault(quirkStall, 16)
+	mayBeHidden := c.couldHideNextPage()
+	c.stalled = shape == 0 && faulty && !mayBeHidden && c.fault(quirkStall, 16)
 	if shape > 0 {
 		c.sign(begin)
 	} else if c.stalled {
@@ -319,6 +320,7 @@ func (c *charger) session(clock func(time.Time) string, shape int, faulty bool) 
 	}
 	if maySignAgain && !c.stalled && end.clock == c.usualClock(c.now) && c.quirk("a session is signed again", 8) {
 		switch {
+		case mayBeHidden: // the copy is exact
 		case faulty && (c.orderly || c.exports) && c.fault("the copy of a session differs", 2):
 			if c.orderly {
 				end.session, end.total = end.session+1, end.total+1

@@ -52,16 +52,17 @@ func (c *charger) looksNew() bool {
 	return c.page == 1 && beginsAtZero
 }
 
-// couldHideStall reports whether a stall in the next session could leave the ledger of a sound station. That takes a
-// restart, no energy since then, and the loss of the pages in between. It is an exception in the docs.
-func (c *charger) couldHideStall() bool {
+// couldHideNextPage reports whether the loss of the next page could leave the ledger of a sound station. That takes a
+// restart, no energy since then, and the loss of the pages in between. If that page reports a stall, or differs from
+// its copy, the history is an exception in the docs.
+func (c *charger) couldHideNextPage() bool {
 	hasRunningTotal := c.registers != sessionOnly
 	return hasRunningTotal && !c.orderly && len(c.restarts) > 0 && c.total == c.totalAtRestart
 }
 
-// copyCouldHideStall is like couldHideStall, for a stall directly before a restart. A copy of the next session has
+// copyCouldHideStall is like couldHideNextPage, for a stall directly before a restart. A copy of the next session has
 // page T2, and can then seem to follow a page T1 from before the stall.
-func (c *charger) copyCouldHideStall() bool { return c.stalled && c.couldHideStall() }
+func (c *charger) copyCouldHideStall() bool { return c.stalled && c.couldHideNextPage() }
 
 // hideRestart returns the indices of some records around a restart, without which the page numbers show no gap.
 func (c *charger) hideRestart() (first, end int) {
