@@ -28,10 +28,13 @@
 //	capture NAME REGEXP        set $NAME to what the expression's one group matches in stdout
 //	replace FILE OLD NEW       replace the one place in a file where a text stands
 //	flip FILE BYTE             flip one bit of a byte; from the end if negative
+//	damage FILE HEX            flip one bit wherever a file has these bytes
 package tests
 
 import (
 	"bufio"
+	"bytes"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"net"
@@ -142,7 +145,7 @@ func runScripts(t *testing.T, paths []string) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits, "awaits": awaits, "dropper": dropper, "wrongclock": wrongclock, "start": start, "halt": halt,
 			"flip": flip, "public": public, "replace": replace, "moment": moment, "kills": kills(t), "steady": steady,
-			"decoded": decoded, "capture": capture, "swtpm": swtpm,
+			"decoded": decoded, "capture": capture, "swtpm": swtpm, "damage": damage,
 		},
 	})
 }
@@ -325,6 +328,23 @@ func flip(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	content[at] ^= 1
 	ts.Check(os.WriteFile(file, content, 0o600))
+}
+
+func damage(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("usage: damage FILE HEX")
+	}
+	file := ts.MkAbs(args[0])
+	content, err := os.ReadFile(file)
+	ts.Check(err)
+	sound, err := hex.DecodeString(args[1])
+	ts.Check(err)
+	if len(sound) == 0 || !bytes.Contains(content, sound) {
+		ts.Fatalf("%s does not have the bytes %q", args[0], args[1])
+	}
+	damaged := bytes.Clone(sound)
+	damaged[0] ^= 1
+	ts.Check(os.WriteFile(file, bytes.ReplaceAll(content, sound, damaged), 0o600))
 }
 
 // public sets NAME to the first 64 hexadecimal digits in a file: a key or a digest.

@@ -66,14 +66,12 @@ func (e *RefusedError) Error() string { return e.Err.Error() }
 func (e *RefusedError) Unwrap() error { return e.Err }
 
 // Draft drafts the configuration that continues the ledger from the newest block in a replica's directory,
-// and describes its effects. The locks must come from ReadLocks.
+// and describes its effects. The locks must come from ReadLocks. The error is a [RefusedError] only if the locks are
+// invalid or forbid the recovery, and not if the ledger cannot be read.
 func Draft(archive *datadir.Archive, locks []*envelope.Envelope, o Order, issuedAt time.Time) (*Recovery, error) {
 	inForce, plan, err := archive.PlanRecovery(locks)
-	if reason.Of(err) == reason.InvalidStatement {
-		err = remedy.Instead(err, "use the newest lock of every survivor, and the ledger that has their blocks")
-	}
 	if err != nil {
-		return nil, &RefusedError{err}
+		return nil, classify(err)
 	}
 	p := plan.Continue
 	m := proto.CloneOf(inForce.Message)
@@ -96,7 +94,7 @@ func Draft(archive *datadir.Archive, locks []*envelope.Envelope, o Order, issued
 		if !s.Kept {
 			survivor.Discarded = s.Lock.GetLocked()
 			if survivor.Conviction, err = convicting(archive, inForce, s); err != nil {
-				return nil, err
+				return nil, unreadable(err)
 			}
 		}
 		r.Survivors = append(r.Survivors, survivor)
@@ -111,6 +109,27 @@ func Draft(archive *datadir.Archive, locks []*envelope.Envelope, o Order, issued
 		m.Quorum = founding.DefaultQuorum(len(m.Replicas))
 	}
 	return r, nil
+}
+
+// classify returns an error of planning either as a refusal of the locks, or as a failure to read the ledger.
+func classify(err error) error {
+	switch reason.Of(err) {
+	case reason.InvalidStatement:
+		const advice = "use the newest lock of every survivor, and the ledger that has their blocks"
+		return &RefusedError{remedy.Instead(err, advice)}
+	case reason.WrongNetwork, reason.NotAuthorised, reason.BadSignature:
+		return &RefusedError{err}
+	case reason.UnsupportedVersion:
+		return err // its general remedy applies
+	default:
+		return unreadable(err)
+	}
+}
+
+// unreadable adds a remedy to a failure to read the ledger. The general remedies assume a running network.
+func unreadable(err error) error {
+	return remedy.Instead(fmt.Errorf("cannot read the ledger: %w", err),
+		"check this replica's storage, or draft on another replica that has the newest block")
 }
 
 // convicting returns evidence that a replica signed two histories: its cosignature on the continued history

@@ -135,6 +135,8 @@ func TestRecovery(t *testing.T) {
 	t.Run("survivors", func(t *testing.T) { survivorsContinue(s.in(t)) })
 	t.Run("double signer", func(t *testing.T) { doubleSignerIsConvicted(s.in(t)) })
 	t.Run("certified", func(t *testing.T) { whatMayBeCertifiedStays(s.in(t)) })
+	t.Run("invalid lock", func(t *testing.T) { invalidLockIsRefused(s.in(t)) })
+	t.Run("unreadable", func(t *testing.T) { unreadableLedgerIsNoRefusal(s.in(t)) })
 	t.Run("applied", func(t *testing.T) { draftIsApplied(s.in(t)) }) // it changes the first replica
 }
 
@@ -217,6 +219,43 @@ func whatMayBeCertifiedStays(s stopped) {
 	}
 	if !remedy.ReplacesGeneral(err) {
 		s.Errorf("%v gets the remedy for a statement, but nothing was submitted", err)
+	}
+}
+
+// A lock that does not belong to the ledger is refused.
+func invalidLockIsRefused(s stopped) {
+	other := digest.Plain([]byte("another")).Bytes()
+	forged := s.locks(s.file(s.ids[0]))
+	forged[0].Signatures[0].Sig[0] ^= 1
+	cases := map[string][]*envelope.Envelope{
+		"network":       s.locks(s.file(s.ids[0], func(l *recordv1.RecoveryLock) { l.NetworkId = other })),
+		"configuration": s.locks(s.file(s.ids[0], func(l *recordv1.RecoveryLock) { l.Config = other })),
+		"signer":        s.locks(s.file(s.ids[0], func(l *recordv1.RecoveryLock) { l.NodeId = s.ids[1] })),
+		"signature":     forged,
+	}
+	archive, err := datadir.OpenArchive(s.config(s.ids[0]).DataDir)
+	s.must(err)
+	defer archive.Close()
+	for name, locks := range cases {
+		_, err := recovery.Draft(archive, locks, recovery.Order{}, time.Now())
+		if _, refused := errors.AsType[*recovery.RefusedError](err); !refused {
+			s.Errorf("wrong %s: got %v, want a refusal", name, err)
+		}
+	}
+}
+
+// A ledger that cannot be read shows nothing about the locks.
+func unreadableLedgerIsNoRefusal(s stopped) {
+	locks := s.locks(s.file(s.ids[0]), s.file(s.ids[1], elsewhere))
+	archive, err := datadir.OpenArchive(s.config(s.ids[0]).DataDir)
+	s.must(err)
+	s.must(archive.Close())
+	_, err = recovery.Draft(archive, locks, recovery.Order{}, time.Now())
+	if _, refused := errors.AsType[*recovery.RefusedError](err); refused || err == nil {
+		s.Fatalf("got %v (refused: %t), want a failure", err, refused)
+	}
+	if _, remedies := remedy.Split(err); len(remedies) != 1 {
+		s.Errorf("%v has %d remedies, want 1", err, len(remedies))
 	}
 }
 

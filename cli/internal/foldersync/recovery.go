@@ -250,13 +250,12 @@ func (r *recoveryRun) draftIfDue(ctx context.Context) (*proposal, error) {
 		return nil, nil
 	}
 	drafted, file, err := r.draft(ctx)
-	if _, refused := errors.AsType[*recovery.RefusedError](err); refused {
+	if failure, cannotDraft := errors.AsType[*draftError](err); cannotDraft {
 		if len(r.agreedDrafts()) > 0 { // another survivor has followed the remedy
 			r.user.Say("warning: this replica cannot draft: %v", err)
 			return nil, nil
 		}
-		return nil, remedy.With(err,
-			`run "lacre recovery draft" on a replica that has the block, with --out in the shared folder`)
+		return nil, remedy.With(err, failure.advice())
 	}
 	if err != nil {
 		return nil, err
@@ -280,6 +279,20 @@ func (r *recoveryRun) draftIfDue(ctx context.Context) (*proposal, error) {
 	return parseProposal(unsigned, r.before)
 }
 
+// A draftError reports that this replica's ledger yields no draft. The ledger of another survivor may yield one.
+type draftError struct{ err error }
+
+func (e *draftError) Error() string { return e.err.Error() }
+func (e *draftError) Unwrap() error { return e.err }
+
+// advice returns how another survivor drafts instead.
+func (e *draftError) advice() string {
+	if _, refused := errors.AsType[*recovery.RefusedError](e.err); refused {
+		return `run "lacre recovery draft" on a replica that has the block, with --out in the shared folder`
+	}
+	return `on another replica, run "lacre recovery draft" with --out in the shared folder`
+}
+
 // draft returns the recovery from r.locks, and its file. The file is the stored one unless the recovery has changed.
 func (r *recoveryRun) draft(ctx context.Context) (*recovery.Recovery, []byte, error) {
 	archive, err := r.own.openArchive(r.user)
@@ -296,7 +309,7 @@ func (r *recoveryRun) draft(ctx context.Context) (*recovery.Recovery, []byte, er
 	}
 	drafted, err := recovery.Draft(archive, locks, recovery.Order{LeaveOut: r.named.LeftOut}, time.Now())
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, &draftError{err}
 	}
 	file, err := r.dir.storedDraftOf(drafted.Configuration)
 	if file != nil || err != nil {
