@@ -150,10 +150,14 @@ func (r *recoveryFlags) declare(c *cobra.Command) {
 
 func (r *recoveryFlags) isRequested() bool { return r.lost != nil }
 
-// reportAwaited prints what is awaited, if anything, and returns an error that sets the exit code.
+// reportAwaited prints what is awaited, if anything, and returns an error that sets the exit code. With --json it
+// prints nothing, because the caller's JSON has that list.
 func reportAwaited(a *base.App, awaited []string) error {
 	if len(awaited) == 0 {
 		return nil
+	}
+	if a.JSON {
+		return base.Exit(base.ExitUndecidable)
 	}
 	printErr := a.Print(nil, "awaited: "+strings.Join(awaited, "; ")+"\n")
 	return a.Both(base.Exit(base.ExitUndecidable), printErr)

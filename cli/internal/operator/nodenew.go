@@ -133,7 +133,11 @@ func runNodeNew(ctx context.Context, a *base.App, order *nodeNew, dir string) er
 			if err != nil {
 				return err
 			}
-			if err := equip(a, order, dir, m, path, replaces); err != nil {
+			node, err := equip(a, order, dir, m, path, replaces)
+			if err != nil {
+				return err
+			}
+			if err := a.Print(node, node.text()); err != nil {
 				return err
 			}
 			added, replaces = append(added, m), nil // the first node removes them from network.json
@@ -159,20 +163,47 @@ func (order *nodeNew) runWithFolder(ctx context.Context, a *base.App, dir string
 	if err != nil {
 		return err
 	}
+
+	var made []*equippedNode
 	err = run.AddNodes(ctx, foldersync.NodeRequest{
 		Nodes:      nodes,
 		Replaces:   order.replaces,
 		Medium:     order.medium,
 		Passphrase: a.Passphrases(order.key.PassphraseFile),
 		Equip: func(member *founding.Member, memberFile string, displaced []string) error {
-			return equip(a, order, dir, member, memberFile, displaced)
+			node, err := equip(a, order, dir, member, memberFile, displaced)
+			if err != nil {
+				return err
+			}
+			made = append(made, node)
+			if a.JSON {
+				return nil // the node's object also has what is awaited, which is not known yet
+			}
+			return a.Print(node, node.text())
 		},
 	})
-	if err != nil {
+	if err == nil {
+		a.Say("continue with \"lacre network sync %s --folder %s\"", dir, order.folder)
+		err = reportAwaited(a, run.Awaited())
+	}
+	if !a.JSON {
 		return err
 	}
-	a.Say("continue with \"lacre network sync %s --folder %s\"", dir, order.folder)
-	return reportAwaited(a, run.Awaited())
+	return a.Both(err, printNodesAsJSON(a, made, run.Awaited()))
+}
+
+// printNodesAsJSON prints one object for each node. awaited is what the command as a whole awaits.
+func printNodesAsJSON(a *base.App, nodes []*equippedNode, awaited []string) error {
+	for _, node := range nodes {
+		shown := struct {
+			*equippedNode
+			Awaited []string `json:"awaited"`
+		}{node, append([]string{}, awaited...)}
+		if err := a.Print(shown, ""); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // update brings the directory up to date before any key is made. It returns the replaced nodes that the address book
@@ -214,8 +245,30 @@ func restoreDirectory(medium, dir string) error {
 	return os.Chmod(nodes, 0o711) //nolint:gosec // each service's user must reach its node's directory, which is private.
 }
 
-// equip writes the configuration of a new node and prints the node. path is the node's member file.
-func equip(a *base.App, order *nodeNew, dir string, m *founding.Member, path string, replaces []string) error {
+// An equippedNode is a new node as the command prints it.
+type equippedNode struct {
+	*founding.Member
+	P256SPKI   string `json:"p256_spki,omitempty"`
+	MemberFile string `json:"member_file"`
+	Config     string `json:"config,omitempty"`
+}
+
+func (e *equippedNode) text() string {
+	n := e.Nodes[0]
+	text := fmt.Sprintf("node         %s of %s at %s\nSPKI         %s\n", n.ID, e.Organisation, n.Address, n.SPKI)
+	if e.P256SPKI != "" {
+		text += "P-256 SPKI   " + e.P256SPKI + "\n"
+	}
+	text += "member file  " + e.MemberFile + "\n"
+	if e.Config != "" {
+		text += "config       " + e.Config + "\n"
+	}
+	return text
+}
+
+// equip writes the configuration of a new node. path is the node's member file.
+func equip(a *base.App, order *nodeNew, dir string, m *founding.Member, path string,
+	replaces []string) (*equippedNode, error) {
 	n := m.Nodes[0]
 	configuration, err := founding.Equip(dir, order.network, order.networkID, m, replaces)
 	switch {
@@ -227,29 +280,17 @@ func equip(a *base.App, order *nodeNew, dir string, m *founding.Member, path str
 			learn += " --without " + id
 		}
 		err = fmt.Errorf("the files of %s are written, but the other nodes do not know it: %w", n.ID, err)
-		return remedy.With(err, fmt.Sprintf(`correct that, then run "%s --network %s"`, learn, dir))
+		return nil, remedy.With(err, fmt.Sprintf(`correct that, then run "%s --network %s"`, learn, dir))
 	case err != nil:
-		return fmt.Errorf("the keys and the member file %s are written, but not the configuration: %w", path, err)
+		return nil, fmt.Errorf("the keys and the member file %s are written, but not the configuration: %w", path, err)
 	}
 	pin, err := founding.P256Pin(dir, n.ID)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	text := fmt.Sprintf("node         %s of %s at %s\nSPKI         %s\n", n.ID, m.Organisation, n.Address, n.SPKI)
-	if pin != "" {
-		text += "P-256 SPKI   " + pin + "\n"
-	} else {
+	if pin == "" {
 		a.Say("the node has no P-256 key, which BoringSSL and Mbed TLS need, because the organisation's CA has "+
 			"none: \"lacre certificate issue %s %s --p256\" makes both", dir, n.ID)
 	}
-	text += "member file  " + path + "\n"
-	if configuration != "" {
-		text += "config       " + configuration + "\n"
-	}
-	return a.Print(struct {
-		*founding.Member
-		P256SPKI   string `json:"p256_spki,omitempty"`
-		MemberFile string `json:"member_file"`
-		Config     string `json:"config,omitempty"`
-	}{m, pin, path, configuration}, text)
+	return &equippedNode{Member: m, P256SPKI: pin, MemberFile: path, Config: configuration}, nil
 }
