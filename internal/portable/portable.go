@@ -32,6 +32,13 @@ type Status struct {
 	ChangedUnixNano  int64 // the last change of the content or the metadata
 }
 
+// IsAbsent reports whether path is known not to exist. A dangling link is not absent, and neither is a path that
+// cannot be examined.
+func IsAbsent(path string) bool {
+	_, err := os.Lstat(path)
+	return errors.Is(err, os.ErrNotExist)
+}
+
 // LostAndFound is the directory that ext4 and some other file systems create on a new disk. Only root can read it.
 const LostAndFound = "lost+found"
 

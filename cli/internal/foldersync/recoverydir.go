@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -145,14 +145,14 @@ func (d *organisationDir) replicasExcept(lost []string) ([]*localReplica, error)
 	for _, key := range d.glob("nodes/*/cosigner.pem") {
 		id := filepath.Base(filepath.Dir(key))
 		path := founding.ConfigPath(d.path, id)
-		if slices.Contains(lost, id) || isAbsent(path) {
+		if slices.Contains(lost, id) || portable.IsAbsent(path) {
 			continue
 		}
-		config, err := loadReplica(path)
+		config, err := LoadReplica(path)
 		if err != nil {
 			return nil, err
 		}
-		if isAbsent(config.DataDir) {
+		if portable.IsAbsent(config.DataDir) {
 			continue
 		}
 		local := &localReplica{config: config}
@@ -270,9 +270,4 @@ func (l *localReplica) makeFinal(p *proposal) (*finalCopy, error) {
 		return nil, err
 	}
 	return &finalCopy{proposal: p, wrapper: wrapper}, nil
-}
-
-func isAbsent(path string) bool {
-	_, err := os.Lstat(path)
-	return errors.Is(err, fs.ErrNotExist)
 }

@@ -29,7 +29,7 @@ func JoinLedger(dir string, node founding.MemberNode, networkID digest.Digest) e
 	if recordv1.Role(node.Role) != recordv1.Role_ROLE_REPLICA {
 		return nil
 	}
-	c, err := loadReplica(founding.ConfigPath(dir, node.ID))
+	c, err := LoadReplica(founding.ConfigPath(dir, node.ID))
 	if err == nil {
 		err = datadir.Join(c, networkID, slog.New(slog.DiscardHandler))
 	}
@@ -105,7 +105,8 @@ func ApplyRecovery(c replica.Config, signed *envelope.Envelope, rejoin bool) (r 
 	return r, keepReplicaOwner(c)
 }
 
-func loadReplica(path string) (replica.Config, error) {
+// LoadReplica reads a replica's configuration file. The error is a wrong request, because the user chooses the file.
+func LoadReplica(path string) (replica.Config, error) {
 	var c replica.Config
 	if err := config.Load(path, &c); err != nil {
 		return c, usage("%w", err)

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/foldersync"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 
@@ -57,7 +58,7 @@ unregistered nodes. The command never overwrites a file.`,
   lacre doctor --config /etc/lacre/ledger.yaml`,
 		Args: base.Exactly(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			c, err := loadReplica(args[0])
+			c, err := foldersync.LoadReplica(args[0])
 			if err != nil {
 				return err
 			}

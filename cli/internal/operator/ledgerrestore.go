@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/foldersync"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 
@@ -24,7 +25,7 @@ which it resumes signing.`,
 		Example: `  lacre ledger restore /backup/replica-institute --config nodes/replica-institute/config.yaml`,
 		Args:    base.Exactly(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			c, err := loadReplica(to)
+			c, err := foldersync.LoadReplica(to)
 			if err != nil {
 				return err
 			}

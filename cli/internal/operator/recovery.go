@@ -4,8 +4,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/platform/config"
-	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
 
 // NewRecovery returns the command "lacre recovery".
@@ -27,11 +25,4 @@ other replicas and new cosigner keys (rule C8):
 "lacre network sync --lost" does steps 1 to 4 through a shared folder.
 Running meters follow the recovery automatically.`,
 	}, newRecoveryLock(a), newRecoveryDraft(a), newRecoveryApply(a))
-}
-
-func loadReplica(path string) (c replica.Config, err error) {
-	if err = config.Load(path, &c); err != nil {
-		return c, base.Usage("%w", err)
-	}
-	return c, nil
 }

@@ -28,7 +28,7 @@ replica with the new keys. Once started, it fetches the ledger from the others.`
   lacre recovery apply operator/nodes/replica-operator/config.yaml recovery.dsse --rejoin`,
 		Args: base.Exactly(2),
 		RunE: func(_ *cobra.Command, args []string) error {
-			c, err := loadReplica(args[0])
+			c, err := foldersync.LoadReplica(args[0])
 			if err != nil {
 				return err
 			}

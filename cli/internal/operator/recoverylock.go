@@ -28,7 +28,7 @@ cosigner key and a new log key next to the old ones, in files ending in
 			if out == "" {
 				return base.Usage("give --out FILE")
 			}
-			c, err := loadReplica(args[0])
+			c, err := foldersync.LoadReplica(args[0])
 			if err != nil {
 				return err
 			}

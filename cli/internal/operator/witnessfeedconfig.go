@@ -3,9 +3,6 @@ package operator
 import (
 	"cmp"
 	"encoding/hex"
-	"errors"
-	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/spf13/pflag"
@@ -16,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/trustfile"
@@ -26,7 +24,7 @@ import (
 // One systemd unit serves machines with and without that file, and its released overrides add flags. The unit therefore
 // gives --prefer-config, with which the flags supply only what the file omits.
 func (r *witnessFeed) configure(flags *pflag.FlagSet) error {
-	preferred := r.configPath == "" && r.preferredPath != "" && !isAbsent(r.preferredPath)
+	preferred := r.configPath == "" && r.preferredPath != "" && !portable.IsAbsent(r.preferredPath)
 	if preferred {
 		r.configPath = r.preferredPath
 	}
@@ -66,15 +64,10 @@ func (r *witnessFeed) configure(flags *pflag.FlagSet) error {
 // dropUnusedDefaults forgets the unit's default key and policy if this feeder has neither and never had witnesses.
 func (r *witnessFeed) dropUnusedDefaults(file *feeder.ServiceConfig) {
 	published := filepath.Join(file.Dir, feeder.PublicDir, feeder.PolicyFile)
-	if isAbsent(r.key.File) && isAbsent(r.witnesses) && isAbsent(published) {
+	if portable.IsAbsent(r.key.File) && portable.IsAbsent(r.witnesses) && portable.IsAbsent(published) {
 		r.key.File = ""
 		r.witnesses = ""
 	}
-}
-
-func isAbsent(path string) bool {
-	_, err := os.Lstat(path)
-	return errors.Is(err, fs.ErrNotExist)
 }
 
 // conflictingFlag returns the name of a given flag whose setting the file has too, or "".
