@@ -508,30 +508,75 @@ func (r *recoveryRun) resume(replicas []*localReplica) (bool, error) {
 		}
 	}
 	for _, local := range replicas {
+		isHalfway := local.isHalfwayThrough(stored.config)
 		switch {
-		case local.isHalfwayThrough(stored.config) && !isRepeat:
+		case isHalfway && !isRepeat:
 			return true, usage("%s has not finished the recovery with %s: repeat that command first",
 				local.config.NodeID, stored.Removal)
-		case local.isHalfwayThrough(stored.config):
-			return true, r.apply(local, stored)
-		case isRepeat && local.hasApplied(stored.config) && !r.beginsAnother(local, stored):
-			if err := keepReplicaOwner(local.config); err != nil { // the earlier run may have been killed before this
+		case isHalfway:
+			if err := r.checkFingerprint(stored); err != nil {
 				return true, err
 			}
-			r.user.Say("this recovery was applied earlier; another one would begin by stopping the replica")
-			return true, r.reportApplied(local, stored)
+			return true, r.apply(local, stored)
+		case isRepeat && local.hasApplied(stored.config) && !r.beginsAnother(local, stored):
+			return true, r.repeatApplied(local, stored)
 		}
 	}
 	return false, nil
 }
 
+// checkFingerprint returns an error if the request has a fingerprint that is not that of the stored recovery.
+func (r *recoveryRun) checkFingerprint(stored *storedRecovery) error {
+	if r.request.Fingerprint == "" || isFingerprintOf(r.request.Fingerprint, stored.statement.Digest()) {
+		return nil
+	}
+	return &drafting.MismatchError{Err: errors.New("nothing was done: your last recovery has another fingerprint; " +
+		"check the 40 digits with the drafter")}
+}
+
 // beginsAnother reports whether the flags of an applied recovery now ask for a new one, as after a second split.
+//
+// Flags do not identify a recovery, because --lost none fits every configuration. Without the fingerprint, such flags
+// name the applied recovery only if no survivor has a lock that follows it, and the replica either runs or is as that
+// recovery left it.
 func (r *recoveryRun) beginsAnother(local *localReplica, applied *storedRecovery) bool {
-	if local.openErr != nil || isFingerprintOf(r.request.Fingerprint, applied.statement.Digest()) {
+	if isFingerprintOf(r.request.Fingerprint, applied.statement.Digest()) {
 		return false
 	}
-	hasRunSince := local.height > applied.config.GetRecovery().GetHeight()+1
-	return hasRunSince && r.named.checkAgainst(local.inForce) == nil
+	recovered := applied.inForce()
+	hasRunSince := local.openErr == nil && local.height > recovered.Height
+	if hasRunSince {
+		return r.named.checkAgainst(local.inForce) == nil
+	}
+	if r.named.checkAgainst(recovered) != nil {
+		return false
+	}
+
+	switch {
+	case r.folder.hasLockSince(recovered):
+		return true
+	case local.hasLostLedger():
+		return true // findSurvivor reports the error
+	case local.openErr != nil:
+		return false // it runs
+	case local.inForce.Digest != recovered.Digest:
+		return false // it rejoins, and has yet to fetch the ledger
+	}
+	// Applying a recovery ends the ban on signing (rule C7), and a restore imposes it again.
+	isQuiet, err := datadir.KeepsQuiet(local.config)
+	return isQuiet || err != nil // publishLock reports the error
+}
+
+// repeatApplied answers a request for the recovery that the replica has applied.
+func (r *recoveryRun) repeatApplied(local *localReplica, applied *storedRecovery) error {
+	if err := r.checkFingerprint(applied); err != nil {
+		return err
+	}
+	if err := keepReplicaOwner(local.config); err != nil { // the earlier run may have been killed before this
+		return err
+	}
+	r.user.Say("this recovery was applied earlier; another one would begin by stopping the replica")
+	return r.reportApplied(local, applied)
 }
 
 func (r *recoveryRun) apply(local *localReplica, stored *storedRecovery) error {

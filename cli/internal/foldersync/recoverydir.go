@@ -13,6 +13,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -70,6 +71,17 @@ type storedRecovery struct {
 	// The recovery in Final.
 	statement *envelope.Envelope
 	config    *recordv1.NetworkConfig
+}
+
+// inForce returns the configuration that the recovery puts in force.
+func (s *storedRecovery) inForce() *state.Config {
+	config := &state.Config{
+		Digest:  s.statement.Digest(),
+		Message: s.config,
+		Height:  s.config.GetRecovery().GetHeight() + 1,
+	}
+	copy(config.NetworkID[:], s.config.GetHeader().GetNetworkId())
+	return config
 }
 
 // storeRecovery adds final to stored, and writes it.
@@ -170,6 +182,11 @@ func (l *localReplica) readLedger() error {
 	l.inForce, err = archive.Config()
 	l.height = archive.Blocks() - 1
 	return errors.Join(err, archive.Close())
+}
+
+// hasLostLedger reports whether the replica's ledger cannot be opened because it is missing or damaged.
+func (l *localReplica) hasLostLedger() bool {
+	return errors.Is(l.openErr, fs.ErrNotExist) || reason.Of(l.openErr) == reason.DataLoss
 }
 
 // findSurvivor returns the one of replicas that is in the quorum, or nil. saved is the directory's configuration.

@@ -177,6 +177,16 @@ func (f *SharedFolder) newestLocks(inForce *state.Config, lost []string) (map[st
 	return newest, nil
 }
 
+// hasLockSince reports whether a replica has signed a lock under config, or under a configuration that follows it.
+func (f *SharedFolder) hasLockSince(config *state.Config) bool {
+	for _, file := range f.recoveryFiles {
+		if _, err := verifyLock(file.statement, config); err == nil {
+			return true
+		}
+	}
+	return f.findLaterLock(config, nil) != nil
+}
+
 // conflictOf describes why two locks of one replica cannot be an older and a newer one. Otherwise it returns "".
 func conflictOf(a, b verifiedLock) string {
 	if a.GetNodeId() != b.GetNodeId() || a.signed.Digest() == b.signed.Digest() {
