@@ -158,13 +158,14 @@ func (g *grouping) isBetterPredecessor(rival, next *page, runDistance account.Di
 	return !hasCloserSuccessor
 }
 
-// mayShareSession reports whether the page later can belong to the session of the page earlier. An end with the same
-// total but another state of the clock is more likely that of the previous session than of one without energy.
+// mayShareSession reports whether the page later can belong to the session of the page earlier. An end, or a reading
+// outside sessions, more likely precedes that session if it has the same total but another state of the clock.
 func (g *grouping) mayShareSession(earlier, later *page) bool {
 	a, b := earlier.Begin(), later.Begin()
 	sameTotal := a.Total > 0 && a.Total == b.Total
-	endsPreviousSession := later.ends && !later.begins && sameTotal && a.Clock != b.Clock
-	return !endsPreviousSession && !g.rulesOutSameSession(a, b)
+	closesSession := (later.ends && !later.begins) || later.Code == ocmf2.NoSession
+	precedesSession := closesSession && sameTotal && a.Clock != b.Clock
+	return !precedesSession && !g.rulesOutSameSession(a, b)
 }
 
 func (g *grouping) rulesOutSameSession(a, b account.Point) bool {

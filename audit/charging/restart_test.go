@@ -93,3 +93,23 @@ func TestAReadingFromBeforeARestartDoesNotEndTheWaitForASession(t *testing.T) {
 		t.Errorf("the plan is %+v, want both records to wait", batch)
 	}
 }
+
+// A session without an end is followed by a reading, a restart and a session with an unset clock. That session begins
+// at the reading's total, and both sessions begin with page T1.
+func TestAReadingFromBeforeARestartDoesNotContinueTheNextSession(t *testing.T) {
+	w := world{t: t, running: true, page: 1, total: 100, now: month(3)}
+	w.sign(w.reading("B", "G"))
+	w.charge(3)
+	w.sign(w.reading("", "G"))
+	w.page = 1
+	w.unset = true
+	w.twoRecordSession(3, 9)
+	w.unset = false
+	w.twoRecordSession(8, 27)
+
+	m := importer{t: t, key: key(t), version: 2}
+	m.take(w.records...)
+	if b := m.bill(0, 0); b.Registers[0].Amount != 36_000 {
+		t.Errorf("want the 36 Wh of the two whole sessions:\n%s", b)
+	}
+}
