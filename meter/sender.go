@@ -156,8 +156,8 @@ func (s *sender) session(running context.Context, endpoint string) (useful bool,
 		return false, err
 	}
 	s.connected(endpoint)
-	var asking sync.Mutex // guards unsupported
-	unsupported := false  // see errUnable; reset for each session, because the gateway may have been upgraded
+	asking := make(queryLock, 1) // guards unsupported
+	unsupported := false         // see errUnable; reset for each session, because the gateway may have been upgraded
 	changed := func(admin digest.Digest, old bool) {
 		asking.Lock()
 		defer asking.Unlock()

@@ -66,6 +66,9 @@ var simulatedCases = []string{
 	"110 raft lose-ledgers/slow-clock recover:institute,university/fast-clock/disorder/stop:institute,replica",
 	// A sync reported success, although the ledger had no leader and did not take the folder's statements.
 	"98677148 raft replace-machine:institute/disorder/stop:operator,replica",
+	// The meter waited for a mutex during a slow call, which stopped the simulated clock.
+	"237424954 raft renew-tls:operator,replica/idle recover:university,authority/idle " +
+		"join-by-replay:operator/delay:operator",
 	// These have the other procedures and faults.
 	"6 raft old raise-version/lose-disk:operator add-organisation:county1/disorder/delay:authority " +
 		"replace-root-key:county1/offline/partition:institute remove-organisation:county1/idle",
