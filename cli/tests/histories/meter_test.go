@@ -44,11 +44,17 @@ type device struct {
 	traffic traffic
 	pause   func() // ends the periodic captures
 
-	mu         sync.Mutex
+	mu         tokenLock // held while the SDK records, so that captures are in the order of their times
 	pending    []capture // without a known answer
 	wrongClock bool      // the clock has been wrong
 	failure    error
 }
+
+// A tokenLock is a mutex that lets simulated time pass while a goroutine waits for it.
+type tokenLock chan struct{}
+
+func (l tokenLock) Lock()   { l <- struct{}{} }
+func (l tokenLock) Unlock() { <-l }
 
 type capture struct {
 	ticket     meter.Ticket

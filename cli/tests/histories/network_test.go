@@ -153,6 +153,7 @@ func play(t *testing.T, p platform, h history, dir string) {
 		running:  map[string]service{},
 		crashed:  map[string]bool{},
 		posts:    map[string]post{},
+		meter:    device{mu: make(tokenLock, 1)},
 	}
 	var err error
 	n.journal, err = os.Create(filepath.Join(dir, "commands.log"))
