@@ -197,12 +197,17 @@ func (d *decisions) check(n *network, m *machine, want bool) {
 
 // checkReceiptsAfterLoss checks that the ledger has the record of each kept receipt. The holder of any other receipt
 // from before the loss must either find it there too, or be told that a recovery may have dropped it.
+//
+// A process for each of a thousand receipts would take minutes, during which the meter adds more. With real processes,
+// only every twentieth kept receipt therefore gets a command. The verify method looks up the records of all.
 func (n *network) checkReceiptsAfterLoss(kept, beforeLoss []string) {
 	m := n.others()[0]
 	n.sh(n.dir, "lacre trust update --network %s", m.dir())
 	droppedEarlier := len(n.dropped)
-	for _, path := range beforeLoss {
-		if slices.Contains(n.dropped, path) {
+	_, isSimulated := n.platform.(*simulation)
+	for i, path := range beforeLoss {
+		isLeftToVerify := !isSimulated && slices.Contains(kept, path) && i%20 != 0
+		if isLeftToVerify || slices.Contains(n.dropped, path) {
 			continue
 		}
 		said, err := n.run(n.dir, fmt.Sprintf("lacre receipt verify %s --today --network %s", path, m.dir()), "")
