@@ -110,9 +110,11 @@ func TestAClockThatJumpsBackAfterALostPageHidesNoGap(t *testing.T) {
 }
 
 // The page counter restarts after the second session, and the pages suggest an order that contradicts the clock.
+// The first session is refused, so its running total does not show that the second one follows it.
 func TestTheNoteOnASessionThatKeepsItsSynchronisedTime(t *testing.T) {
 	e := &examples{t: t}
 	list := e.sessions(lifeOnly, "vvxvvxv")
+	list[0].Result.Code = ocmf2.MeterError
 	for i, page := range []int64{3, 5, 4, 5, 9} {
 		list[i].Result.Values[ocmf2.ValueFirstPage] = page
 		list[i].Result.Values[ocmf2.ValueLastPage] = page

@@ -132,6 +132,7 @@ func TestASynchronisedSessionKeepsItsTimeIfARestartConfusesTheOrder(t *testing.T
 		onDay(3, 0, stateS, 1, 2), onDay(5, 1, stateS, 2, 5),
 		onDay(4, 8, stateS, 900, 910), onDay(5, 9, stateS, 910, 920), onDay(9, 12, stateS, 920, 930),
 	}
+	rows[0].Code = ocmf2.MeterError // otherwise its total would show that the second session follows it
 	for _, s := range Read(rows).Sessions {
 		if own := rows[s.Row].EndedAt(); s.At != own || s.Earliest > own || s.Latest < own {
 			t.Errorf("the session is %+v, want it billed at its own time, %d", s, own)
