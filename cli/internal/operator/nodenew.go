@@ -192,7 +192,7 @@ func (order *nodeNew) runWithFolder(ctx context.Context, a *base.App, dir string
 	return a.Both(err, printNodesAsJSON(a, made, run.Awaited()))
 }
 
-// printNodesAsJSON prints one object for each node. awaited is what the command as a whole awaits.
+// printNodesAsJSON prints one object for each node. Each object repeats the list awaited.
 func printNodesAsJSON(a *base.App, nodes []*equippedNode, awaited []string) error {
 	for _, node := range nodes {
 		shown := struct {
