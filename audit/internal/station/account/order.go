@@ -166,7 +166,7 @@ type linker struct {
 	byFirstPage, byLastPage map[int64][]*item
 	starts                  SessionStarts
 	sessionsFrom            map[int64]*item // valid sessions with energy, by the running total at their begin
-	latestTimeFrom          map[*item]int64 // the latest time of the item and of all items with higher pages
+	latestTimeFrom          map[*item]int64 // see latestTimes
 	wasReset                bool            // the running total was reset, so a higher one need not be later
 
 	next, previous map[*item]*item // the links made so far
@@ -178,7 +178,7 @@ func newLinker(items []*item) *linker {
 		byFirstPage:    map[int64][]*item{},
 		byLastPage:     map[int64][]*item{},
 		sessionsFrom:   map[int64]*item{},
-		latestTimeFrom: make(map[*item]int64, len(items)),
+		latestTimeFrom: latestTimes(items),
 		next:           map[*item]*item{},
 		previous:       map[*item]*item{},
 	}
@@ -190,12 +190,32 @@ func newLinker(items []*item) *linker {
 			l.sessionsFrom[total.Begin] = it
 		}
 	}
-	var latest int64
-	for _, it := range slices.Backward(items) {
-		latest = max(latest, it.End().Time)
-		l.latestTimeFrom[it] = latest
-	}
 	return l
+}
+
+// latestTimes returns, for each item that shares no page number with another, the latest time of that item and of the
+// following ones. It stops at the next shared page, because later items may be from another side of a restart. The
+// items are sorted by first page.
+func latestTimes(items []*item) map[*item]int64 {
+	sharesPage := make([]bool, len(items))
+	var highestPage int64
+	for i, it := range items {
+		overlapsNext := i+1 < len(items) && items[i+1].FirstPage() <= it.LastPage()
+		sharesPage[i] = it.FirstPage() <= highestPage || overlapsNext
+		highestPage = max(highestPage, it.LastPage())
+	}
+
+	times := make(map[*item]int64, len(items))
+	var latest int64
+	for i, it := range slices.Backward(items) {
+		if sharesPage[i] {
+			latest = 0
+			continue
+		}
+		latest = max(latest, it.End().Time)
+		times[it] = latest
+	}
+	return times
 }
 
 // closestSuccessor returns the closest item that may follow a and has no predecessor yet, or nil.
@@ -250,9 +270,10 @@ func (l *linker) pagesOutweighClock(a, b *item) bool {
 	if haveTotals(end, begin) || min(end.Clock, begin.Clock) == synchronised {
 		return false
 	}
-	pagesAreUnique := len(l.byLastPage[a.LastPage()]) == 1 && len(l.byFirstPage[b.FirstPage()]) == 1
-	clockRecovers := l.latestTimeFrom[b] >= end.Time
-	return pagesAreUnique && clockRecovers
+	_, aIsUnique := l.latestTimeFrom[a]
+	latest, bIsUnique := l.latestTimeFrom[b]
+	clockRecovers := latest >= end.Time
+	return aIsUnique && bIsUnique && clockRecovers
 }
 
 // predecessorRulesOut reports whether both the running total and the clock place b earlier than the predecessor of a.

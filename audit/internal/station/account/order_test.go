@@ -173,3 +173,28 @@ func TestPagesAreNotJoinedAroundAnotherSession(t *testing.T) {
 		}
 	}
 }
+
+// A station without a running total restarts its page counter twice. The pages between the restarts end at T5, and the
+// oldest page on the ledger is T6. The times after the second restart do not show that a clock recovered.
+func TestTimesAfterAnotherRestartDoNotJoinPagesAgainstTheClock(t *testing.T) {
+	for name, afterSecondRestart := range map[string][][2]int64{
+		"a session covers T5 and T6":  {{1, 4}, {5, 6}, {7, 8}},
+		"a session covers T4 to T7":   {{1, 3}, {4, 7}, {8, 9}},
+		"only later pages are shared": {{8, 8}, {9, 9}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var rows []Row
+			pages := [][2]int64{{6, 7}, {8, 10}, {11, 21}, {1, 3}, {4, 5}}
+			for i, span := range append(pages, afterSecondRestart...) {
+				session := row(span[0], start+int64(i)*day, stateI)
+				session.Values[ocmf2.ValueLastPage] = span[1]
+				rows = append(rows, session)
+			}
+			for _, s := range Read(rows).Sessions {
+				if want := rows[s.Row].EndedAt(); s.At != want {
+					t.Errorf("%s is billed at %d, want its own time %d", s.Pages, s.At, want)
+				}
+			}
+		})
+	}
+}
