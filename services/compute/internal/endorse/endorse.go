@@ -33,6 +33,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
+	"github.com/lacre-metrology/lacre/internal/runcost"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/platform/tracing"
 	"github.com/lacre-metrology/lacre/sandbox"
 )
@@ -102,7 +104,13 @@ func (e *Endorser) Endorse(ctx context.Context, view state.View, algorithm diges
 	_, span = e.Traces.Below(ctx, "endorse.sandbox", count)
 	began := time.Now()
 	slots := e.shares.slots(algorithm, Cores(), began)
-	each(ctx, jobs, slots, func(j *job) { j.err = e.compute(ctx, program, terms, j) })
+	cost := runcost.Of(e.NetworkID)
+	each(ctx, jobs, slots, func(j *job) {
+		if cost != nil && j.err == nil {
+			j.err = sleep.For(ctx, cost(e.NodeID, j.sample.MeterID, j.sample.Counter))
+		}
+		j.err = e.compute(ctx, program, terms, j)
+	})
 	span.End(ctx.Err())
 	if err := ctx.Err(); err != nil {
 		return nil, err
