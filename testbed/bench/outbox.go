@@ -154,6 +154,7 @@ func (o *outbox) send(ctx context.Context) bool {
 		if again, err := o.sender.judge(e.shot, response, err); again == 0 {
 			o.settle(e, err)
 		} else {
+			e.shot.retries++
 			time.AfterFunc(again, func() { o.put(e) }) // the queue is not read after the outbox ends
 		}
 	})

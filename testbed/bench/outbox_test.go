@@ -78,3 +78,54 @@ func TestOutboxMeasuresOnWhateverIsUnanswered(t *testing.T) {
 		}
 	})
 }
+
+// timedTransport gives the same answer to every attempt at once, and records the time of each.
+type timedTransport struct {
+	answer func(digest.Digest) (*ingestv1.SubmitResponse, error)
+	sent   chan time.Time
+}
+
+func (p *timedTransport) send(_ context.Context, id digest.Digest, _ *ingestv1.SubmitRequest,
+	answer func(*ingestv1.SubmitResponse, error)) {
+	p.sent <- time.Now()
+	answer(p.answer(id))
+}
+
+// TestOutboxBacksOff: without a hint, the pause doubles up to 30 s, as in the SDK.
+func TestOutboxBacksOff(t *testing.T) {
+	withoutHint := func(id digest.Digest) (*ingestv1.SubmitResponse, error) {
+		response, err := refusal("NOT_READY", false)(id)
+		response.GetRefusal().RetryAfterMillis = 0
+		return response, err
+	}
+	for _, c := range []struct {
+		name   string
+		answer func(digest.Digest) (*ingestv1.SubmitResponse, error)
+		first  time.Duration
+	}{
+		{"refused without a hint", withoutHint, 250 * time.Millisecond},
+		{"pending", pending, 250 * time.Millisecond},
+		{"broken connection", broken, 100 * time.Millisecond},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s, _ := signing(t, "meter", 0)
+				s.run.vectors = &pool{vectors: [][]byte{[]byte("raw")}}
+				gateway := &timedTransport{answer: c.answer, sent: make(chan time.Time, 1)}
+				s.transport = gateway
+				s.newOutbox(t.Context(), 0).measure(func(error) {})
+
+				last := <-gateway.sent
+				longest := c.first
+				for attempt := range 70 {
+					now := <-gateway.sent
+					if pause := now.Sub(last); pause < longest/2 || pause > longest {
+						t.Fatalf("pause %d is %s, want %s to %s", attempt, pause, longest/2, longest)
+					}
+					last = now
+					longest = min(2*longest, 30*time.Second)
+				}
+			})
+		})
+	}
+}

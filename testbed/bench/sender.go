@@ -103,6 +103,7 @@ type shot struct {
 	counter uint64
 	id      digest.Digest
 	request *ingestv1.SubmitRequest
+	retries int // number of times that it was resent
 }
 
 // sign creates the next sample of the meter's chain from a vector and the block that the meter knows.
@@ -153,11 +154,21 @@ func (s *sender) settle(counter uint64, f fate) {
 var errRefused = errors.New("refused")
 
 const (
-	// reconnectDelay is the pause after a broken connection.
+	// reconnectDelay is the first pause after a broken connection.
 	reconnectDelay = 100 * time.Millisecond
-	// pendingDelay is the pause after PENDING.
-	pendingDelay = 250 * time.Millisecond
+	// retryDelay is the first pause after PENDING, or after a transient refusal without a hint.
+	retryDelay = 250 * time.Millisecond
+	// maxRetryDelay bounds both pauses.
+	maxRetryDelay = 30 * time.Second
 )
+
+// backOff returns the pause before the sample is resent, as the SDK does: first doubles with each retry, and jitter
+// takes off up to half. The jitter comes from the sample's digest.
+func (s *shot) backOff(first time.Duration) time.Duration {
+	longest := min(first<<min(s.retries, 20), maxRetryDelay)
+	jitter := float64(s.id[s.retries%len(s.id)]) / 256
+	return time.Duration(float64(longest) * (1 - jitter/2))
+}
 
 // begin signs a measurement, which must then be settled.
 func (s *sender) begin(known meter.KnownBlock) (*shot, error) {
@@ -189,13 +200,16 @@ func (s *sender) judge(shot *shot, response *ingestv1.SubmitResponse, broken err
 			return 0, errRefused
 		}
 		s.shed(answer.Refusal.GetReason())
-		return max(time.Duration(answer.Refusal.GetRetryAfterMillis())*time.Millisecond, time.Millisecond), nil
+		if hint := answer.Refusal.GetRetryAfterMillis(); hint > 0 {
+			return time.Duration(hint) * time.Millisecond, nil
+		}
+		return shot.backOff(retryDelay), nil
 	case *ingestv1.SubmitResponse_Pending:
 		s.shed("PENDING")
-		return pendingDelay, nil
+		return shot.backOff(retryDelay), nil
 	default:
 		tally.broke(broken)
-		return reconnectDelay, nil
+		return shot.backOff(reconnectDelay), nil
 	}
 }
 
