@@ -22,7 +22,7 @@ type Backlog struct {
 	Clients      int         `json:"clients"`
 	Outages      int64       `json:"outages"`
 	Measurements int64       `json:"measurements"` // verified measurements, including warm-up and drain
-	CatchUp      Percentiles `json:"catch_up"`     // from the end of the outage to the receipt
+	CatchUp      Percentiles `json:"catch_up"`     // from the end of an outage within the window to the receipt
 }
 
 func (b *backlog) report(o Options) *Backlog {
@@ -111,11 +111,14 @@ func (l *load) forward(drain context.Context, s *sender, shots []*shot, back tim
 				return // it is counted where it failed, or stays unanswered
 			}
 			now := time.Now()
-			if l.window.has(now) {
+			w := l.run.window.Load()
+			if w.has(now) {
 				l.counted.Add(1)
 			}
 			l.run.backlog.measurements.Add(1)
-			l.run.backlog.latencies.record(now.Sub(back))
+			if w.has(back) {
+				l.run.backlog.latencies.record(now.Sub(back))
+			}
 		})
 	}
 	open.Wait()

@@ -13,6 +13,7 @@
 //
 //	run.go, setup.go      found, start, register, connect
 //	load.go, backlog.go   when clients measure: closed loop, open loop, after an outage
+//	warmup.go             when the window of an open loop opens
 //	outbox.go, sender.go  one client: sign, send until answered, verify
 //	transport.go          its connection to the gateway
 //	sets.go, check.go     verify endorsements; compare the ledger with what was acknowledged

@@ -51,7 +51,7 @@ type endorserLoad struct {
 	run       *run
 	options   EndorserOptions
 	latencies *latencies
-	window    window
+	window    *window
 	endorsers []*endorser
 	next      atomic.Uint64 // index of the next meter
 	failures  atomic.Int64
@@ -118,16 +118,17 @@ func (e *endorserLoad) close() {
 func (e *endorserLoad) measure(ctx context.Context) (*EndorsersReport, error) {
 	o := e.options
 	start := time.Now()
-	e.window = window{from: start.Add(o.Warmup), until: start.Add(o.Warmup + o.Duration)}
+	e.window = newWindow(start.Add(o.Warmup), o.Duration)
 	sending, stop := context.WithDeadline(ctx, e.window.until)
 	defer stop()
 	draining, giveUp := context.WithDeadline(ctx, e.window.until.Add(o.Drain))
 	defer giveUp()
 	g := &gauge{run: e.run}
-	l := &load{run: e.run, window: e.window}
+	l := &load{run: e.run}
 	edges := make(chan error, 1)
 	go func() {
-		edges <- l.edges(sending, draining, func() error { return g.begin(ctx) }, func() error { return g.end(ctx) })
+		edges <- l.edges(sending, draining, e.window,
+			func() error { return g.begin(ctx) }, func() error { return g.end(ctx) })
 	}()
 	var working sync.WaitGroup
 	for _, one := range e.endorsers {

@@ -22,12 +22,15 @@ type gauge struct {
 
 // begin reads the counters at the window's beginning.
 func (g *gauge) begin(ctx context.Context) (err error) {
+	// Usage is read first, as at the end, so that it covers the same time as the receipts.
+	if g.before, g.loopback[0], err = g.read(); err != nil {
+		return err
+	}
 	if g.run.Stages || g.run.ProfileDir != "" {
 		g.profiles = startProfiles(ctx, g.run)
 	}
 	g.heights[0] = g.height(ctx)
-	g.before, g.loopback[0], err = g.read()
-	return err
+	return nil
 }
 
 // end reads the counters at the end of the window.

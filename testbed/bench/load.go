@@ -12,20 +12,30 @@ import (
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
-// window is the measured span of time.
+// window is the measured span of time. A nil window has not been placed yet, and is later than any time.
 type window struct{ from, until time.Time }
 
-func (w window) has(t time.Time) bool { return !t.Before(w.from) && t.Before(w.until) }
+func newWindow(from time.Time, length time.Duration) *window {
+	return &window{from: from, until: from.Add(length)}
+}
+
+func (w *window) has(t time.Time) bool { return w != nil && !t.Before(w.from) && t.Before(w.until) }
+
+func (w *window) endedBy(t time.Time) bool { return w != nil && !t.Before(w.until) }
 
 // load drives the clients.
 type load struct {
 	run       *run
-	window    window
-	latencies *latencies // latencies of measurements begun within the window
-	recent    *latencies // since the last line of progress
-	counted   atomic.Int64
+	latencies *latencies   // latencies of measurements begun within the window
+	recent    *latencies   // since the last line of progress
+	counted   atomic.Int64 // receipts within the window
+	answered  atomic.Int64 // receipts since the start, without those of clients that have outages
+	open      openCount    // of an open loop
 	working   sync.WaitGroup
 	measuring func(ctx context.Context, client int) measuring // the result is valid until ctx ends
+
+	warmup  time.Duration // as long as it turned out to be
+	warning string        // set if the window opened on a backlog
 }
 
 // measuring starts a client's next measurement, and calls the callback once the measurement is settled.
@@ -62,12 +72,12 @@ func (l *load) openLoop(drain context.Context, clients int, rate float64, from t
 	defer end()
 	measure := l.start(life, clients)
 	for n := 0; ; n++ {
-		due := from.Add(time.Duration(float64(n) / rate * float64(time.Second)))
-		if !due.Before(l.window.until) {
-			break
+		due := from.Add(time.Duration(float64(n) * float64(time.Second) / rate))
+		if wait := time.Until(due); wait > 0 && !l.run.window.Load().endedBy(due) {
+			_ = devnet.Pause(drain, wait) // send sees that drain ended
 		}
-		if wait := time.Until(due); wait > 0 {
-			_ = devnet.Pause(drain, wait) // the next line sees that drain ended
+		if l.run.window.Load().endedBy(due) { // the window may have been placed during the pause
+			break
 		}
 		l.send(drain, measure[n%clients], due)
 	}
@@ -91,7 +101,9 @@ func (l *load) send(drain context.Context, measure measuring, due time.Time) {
 	}
 	l.working.Add(1)
 	l.run.tally.inFlight.Add(1)
+	l.open.add(due, 1)
 	measure(func(err error) {
+		l.open.add(due, -1)
 		l.settled(due, err)
 		l.working.Done()
 	})
@@ -104,10 +116,12 @@ func (l *load) settled(due time.Time, err error) {
 		return // it is counted where it failed, or stays unanswered
 	}
 	now := time.Now()
-	if l.window.has(now) {
+	w := l.run.window.Load()
+	l.answered.Add(1)
+	if w.has(now) {
 		l.counted.Add(1)
 	}
-	if l.window.has(due) {
+	if w.has(due) {
 		l.latencies.record(now.Sub(due))
 	}
 	l.recent.record(now.Sub(due))
@@ -125,9 +139,9 @@ func (l *load) report(ctx context.Context, say func(string, ...any)) {
 			return
 		case now := <-ticker.C:
 			phase := "warm-up"
-			if l.window.has(now) {
+			if w := l.run.window.Load(); w.has(now) {
 				phase = "measuring"
-			} else if now.After(l.window.until) {
+			} else if w.endedBy(now) {
 				phase = "draining"
 			}
 			verified := l.run.tally.verified.Load()
@@ -142,65 +156,97 @@ func (l *load) report(ctx context.Context, say func(string, ...any)) {
 // drive runs the load from warm-up to the last answer. It calls the first callback at the start of the window and the
 // second at its end.
 func (l *load) drive(ctx context.Context, o Options, begin, end func() error) error {
-	start := time.Now()
-	l.window = window{from: start.Add(o.Warmup), until: start.Add(o.Warmup + o.Duration)}
-	sending, stop := context.WithDeadline(ctx, l.window.until)
-	defer stop()
-	draining, giveUp := context.WithDeadline(ctx, l.window.until.Add(o.Drain))
-	defer giveUp()
-	edges := make(chan error, 1)
-	go func() { edges <- l.edges(sending, draining, begin, end) }()
+	sending, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	draining, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
 	reporting, quiet := context.WithCancel(ctx)
 	var reporter sync.WaitGroup
 	reporter.Go(func() { l.report(reporting, l.run.say) })
-	online := o.Clients - o.offline()
-	share := o.Rate * float64(online) / float64(o.Clients)
-	var cutOff sync.WaitGroup
-	for i := range o.offline() {
-		stagger := o.Outage * time.Duration(i) / time.Duration(o.offline())
-		cutOff.Go(func() { l.outages(sending, draining, online+i, stagger, l.pace(o, start, online)) })
+
+	// A closed loop cannot fall behind, and a run without a warm-up measures its start on purpose.
+	start := time.Now()
+	var w *window
+	if o.Rate == 0 || o.Warmup == 0 {
+		w = newWindow(start.Add(o.Warmup), o.Duration)
 	}
-	var beside sync.WaitGroup
+	l.run.window.Store(w)
+	var clients sync.WaitGroup
+	l.startClients(sending, draining, o, start, &clients)
+	if w == nil {
+		l.warning = l.warmUp(ctx, o, start)
+		w = newWindow(time.Now(), o.Duration)
+		l.run.window.Store(w)
+	}
+	l.warmup = w.from.Sub(start)
+
+	closing := time.AfterFunc(time.Until(w.until), func() { stop(context.DeadlineExceeded) })
+	defer closing.Stop()
+	givingUp := time.AfterFunc(time.Until(w.until.Add(o.Drain)), func() { giveUp(context.DeadlineExceeded) })
+	defer givingUp.Stop()
 	if o.NeighbourCost > 0 {
-		beside.Go(func() { l.run.neighbours.drive(draining, l, start) })
+		due := w.from.Add(o.Duration / 10)
+		clients.Go(func() { l.run.neighbours.burst.atOnce(draining, neighbourMeters, o.NeighbourBurst, due) })
 	}
-	if o.Rate > 0 {
-		l.openLoop(draining, online, share, start)
-	} else {
-		l.closed(sending, draining, online)
-	}
-	cutOff.Wait()
-	beside.Wait()
+	err := l.edges(sending, draining, w, begin, end)
+
+	clients.Wait()
 	quiet()
 	reporter.Wait()
-	err := <-edges
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	return err
 }
 
-// pace returns one client's measurements per second: its share of an open loop's rate, or the rate that a closed
-// loop has reached so far.
+// startClients starts the online clients, those that have outages, and the neighbours' steady load.
+func (l *load) startClients(sending, draining context.Context, o Options, start time.Time, clients *sync.WaitGroup) {
+	online := o.Clients - o.offline()
+	if o.Rate > 0 {
+		clients.Go(func() { l.openLoop(draining, online, o.onlineRate(), start) })
+	} else {
+		clients.Go(func() { l.closed(sending, draining, online) })
+	}
+
+	for i := range o.offline() {
+		stagger := o.Outage * time.Duration(i) / time.Duration(o.offline())
+		clients.Go(func() { l.outages(sending, draining, online+i, stagger, l.pace(o, start, online)) })
+	}
+
+	if o.NeighbourCost > 0 {
+		l.run.neighbours.prepare(l.run)
+	}
+	if o.NeighbourRate > 0 {
+		clients.Go(func() { l.run.neighbours.steady.openLoop(draining, neighbourMeters, o.NeighbourRate, start) })
+	}
+}
+
+// onlineRate returns the part of an open loop's rate that clients without outages send.
+func (o Options) onlineRate() float64 {
+	return o.Rate * float64(o.Clients-o.offline()) / float64(o.Clients)
+}
+
+// pace returns one client's measurements per second: its share of an open loop's rate, or the rate that the online
+// clients of this closed loop have reached so far.
 func (l *load) pace(o Options, start time.Time, online int) func() float64 {
 	if o.Rate > 0 {
 		return func() float64 { return o.Rate / float64(o.Clients) }
 	}
 	return func() float64 {
-		reached := l.run.tally.verified.Load() - l.run.backlog.measurements.Load()
-		return float64(reached) / max(time.Since(start).Seconds(), 0.001) / float64(online)
+		return float64(l.answered.Load()) / max(time.Since(start).Seconds(), 0.001) / float64(online)
 	}
 }
 
 // edges calls the first callback at the start of the window and the second at its end.
-func (l *load) edges(sending, draining context.Context, begin, end func() error) error {
-	if wait := time.Until(l.window.from); wait > 0 && devnet.Pause(sending, wait) != nil {
-		return context.Cause(sending)
+func (l *load) edges(sending, draining context.Context, w *window, begin, end func() error) error {
+	_ = devnet.Pause(sending, time.Until(w.from)) // the next line sees an interruption
+	if err := context.Cause(sending); err != nil && !errors.Is(err, context.DeadlineExceeded) {
+		return err
 	}
 	if err := begin(); err != nil {
 		return err
 	}
-	if err := l.kill(sending, draining); err != nil {
+	if err := l.kill(sending, draining, w); err != nil {
 		return err
 	}
 	<-sending.Done()
@@ -211,7 +257,7 @@ func (l *load) edges(sending, draining context.Context, begin, end func() error)
 }
 
 // kill kills the nodes that the options select, each at its time.
-func (l *load) kill(sending, draining context.Context) error {
+func (l *load) kill(sending, draining context.Context, w *window) error {
 	type fault struct {
 		after  time.Duration
 		inject func(context.Context) error
@@ -222,7 +268,7 @@ func (l *load) kill(sending, draining context.Context) error {
 		if f.after == 0 {
 			continue
 		}
-		if err := devnet.Pause(sending, time.Until(l.window.from.Add(f.after))); err != nil {
+		if err := devnet.Pause(sending, time.Until(w.from.Add(f.after))); err != nil {
 			return err
 		}
 		if err := f.inject(draining); err != nil {
@@ -237,6 +283,9 @@ func (l *load) kill(sending, draining context.Context) error {
 func (l *load) results(o Options) (rate float64, latency, omission Percentiles) {
 	h := l.latencies.take()
 	rate = float64(l.counted.Load()) / o.Duration.Seconds()
+	if o.Rate > 0 {
+		rate = min(rate, o.Rate) // any excess is the backlog of the warm-up
+	}
 	latency = percentiles(h)
 	omission = latency
 	if o.Rate == 0 && h.TotalCount() > 0 {

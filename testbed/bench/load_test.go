@@ -101,6 +101,33 @@ func TestOpenLoopCountsFromWhenItWasDue(t *testing.T) {
 	})
 }
 
+// TestOfflinePaceIsThatOfThisRound: the rounds of a soak share a tally, and so do clients and neighbours. An offline
+// client captures at the rate that an online client reaches in the current round.
+func TestOfflinePaceIsThatOfThisRound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := Options{Clients: 3, Duration: 2100 * time.Millisecond, Drain: time.Second}
+		r := &run{Options: o, tally: new(tally)}
+		r.Progress = testWriter{t}
+		serve := func(ctx context.Context, _ int) error {
+			defer r.tally.verified.Add(1)
+			return wait(ctx, 200*time.Millisecond)
+		}
+		nothing := func() error { return nil }
+
+		for round := range 3 {
+			l := &load{run: r, latencies: newLatencies(), recent: newLatencies(), measuring: beside(serve)}
+			pace := l.pace(o, time.Now(), o.Clients)
+			if err := l.drive(t.Context(), o, nothing, nothing); err != nil {
+				t.Fatal(err)
+			}
+			if got := pace(); got < 4.99 || got > 5.01 {
+				t.Errorf("in round %d an offline client captures %.1f/s, and an online one 5/s", round, got)
+			}
+			r.tally.verified.Add(100) // receipts of neighbours
+		}
+	})
+}
+
 // TestFailedMeasurementsAreNotCounted: neither in the rate nor in the latencies.
 func TestFailedMeasurementsAreNotCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -178,8 +205,8 @@ func TestOpenLoopSendsAllThatWasDue(t *testing.T) {
 				l := &load{run: &run{Options: o, tally: new(tally)}, latencies: newLatencies(), recent: newLatencies(),
 					measuring: beside(func(ctx context.Context, _ int) error { return wait(ctx, time.Millisecond) })}
 				from := time.Now()
-				l.window = window{from: from, until: from.Add(o.Duration)}
-				drain, cancel := context.WithDeadline(t.Context(), l.window.until.Add(o.Drain))
+				l.run.window.Store(newWindow(from, o.Duration))
+				drain, cancel := context.WithDeadline(t.Context(), from.Add(o.Duration+o.Drain))
 				defer cancel()
 				if err := devnet.Pause(t.Context(), c.behind); err != nil {
 					t.Fatal(err)

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/lacre-metrology/lacre/testbed/devnet"
@@ -27,24 +26,16 @@ type Neighbours struct {
 	Losses Losses      `json:"losses"` // found by the comparison with the ledger
 }
 
-// drive sends the steady load and the burst beside the clients' load. It returns when every sample is settled or
-// drain ends.
-func (n *neighbours) drive(drain context.Context, clients *load, start time.Time) {
-	r := clients.run
+// prepare creates the steady load and the burst.
+func (n *neighbours) prepare(r *run) {
 	group := func(first int) *load {
-		return &load{run: r, window: clients.window, latencies: newLatencies(), recent: newLatencies(),
+		return &load{run: r, latencies: newLatencies(), recent: newLatencies(),
 			measuring: func(ctx context.Context, meter int) measuring {
 				return r.senders[first+meter].newOutbox(ctx, 0).measure
 			}}
 	}
 	n.steady = group(r.Clients)
 	n.burst = group(r.Clients + neighbourMeters)
-	var steady sync.WaitGroup
-	if r.NeighbourRate > 0 {
-		steady.Go(func() { n.steady.openLoop(drain, neighbourMeters, r.NeighbourRate, start) })
-	}
-	n.burst.atOnce(drain, neighbourMeters, r.NeighbourBurst, clients.window.from.Add(r.Duration/10))
-	steady.Wait()
 }
 
 // atOnce sends a number of samples that are all due at the same time, and waits until they are settled.

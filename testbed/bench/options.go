@@ -35,7 +35,7 @@ type Options struct {
 	// arrival rate of an open loop; 0 selects a closed loop
 	Rate     float64       `json:"rate_per_second,omitempty"`
 	Duration time.Duration `json:"duration_ns"` // length of the measured window
-	Warmup   time.Duration `json:"warmup_ns"`   // duration of load before the window
+	Warmup   time.Duration `json:"warmup_ns"`   // load before the window; an open loop may extend it
 	Drain    time.Duration `json:"drain_ns"`    // time allowed for answers after the window
 	// registered name of the instrument; "" for speed meters
 	Instrument   string `json:"instrument,omitempty"`
@@ -79,6 +79,7 @@ type Options struct {
 	mostVectors  int   // number of raw vectors needed; 0: as many as the load uses
 	noVehicles   bool  // recordings of speed meters show an empty road
 	noClients    bool  // the caller makes its own meters and raw vectors
+	overloads    bool  // the backlog is meant to grow, so the warm-up does not wait for it to go
 	segmentBytes int64 // the replicas' segment_bytes setting
 	cold         bool  // the replicas move full segments to cold storage at once
 

@@ -45,6 +45,7 @@ func Overload(ctx context.Context, o Options) (report *OverloadReport, err error
 			return nil // there is no peak rate to double
 		}
 		r.Rate = report.OfferedPerSecond
+		r.overloads = true
 		r.say("the peak is %.0f/s; now %.0f/s are offered", peak.RatePerSecond, r.Rate)
 		if report.Overload, err = r.measure(ctx); err != nil {
 			return err

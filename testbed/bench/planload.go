@@ -49,7 +49,7 @@ type traffic struct {
 func trafficOf(r *Report) traffic {
 	o := r.Configuration
 	return traffic{
-		rate: r.RatePerSecond, interval: pace.Interval(o.BlockInterval), replicas: float64(o.Network.Replicas),
+		rate: r.receiptsPerSecond(), interval: pace.Interval(o.BlockInterval), replicas: float64(o.Network.Replicas),
 		endorsers: float64(o.Network.Endorsers), endorsements: float64(o.Endorsements),
 		gateways: float64(max(o.Gateways, 1)), endorserCores: float64(r.Machine.Cores) / float64(o.Network.Endorsers),
 	}
@@ -120,11 +120,11 @@ func compareWith(c Constants, r *Report) *Comparison {
 	planned.rate = r.Configuration.Rate
 	perSecond := func(program string) float64 {
 		_, micros, _ := r.byRole(program)
-		return micros * r.RatePerSecond
+		return micros * r.receiptsPerSecond()
 	}
 	return &Comparison{Report: r, Predicted: c.usage(planned, c.blocks(planned)), Measured: Usage{
 		Blocks: r.BlocksPerSecond, ReplicaMicros: perSecond("lacre-ledger"), EndorserMicros: perSecond("lacre-compute"),
-		GatewayMicros: perSecond("lacre-ingest"), WrittenBytes: r.Bytes.Written * r.RatePerSecond,
+		GatewayMicros: perSecond("lacre-ingest"), WrittenBytes: r.Bytes.Written * r.receiptsPerSecond(),
 	}}
 }
 

@@ -11,7 +11,7 @@ const generatorName = "load generator"
 
 // Report is the result of a run.
 type Report struct {
-	RatePerSecond    float64     `json:"rate_per_second"` // verified receipts within the window
+	RatePerSecond    float64     `json:"rate_per_second"` // verified receipts within the window; at most as offered
 	Measurements     int64       `json:"measurements"`    // measurements within the window
 	Latency          Percentiles `json:"latency"`         // of measurements begun, or due, within the window
 	LatencyCorrected Percentiles `json:"latency_corrected"`
@@ -49,6 +49,15 @@ type Report struct {
 
 // Failed reports whether anything was lost, refused or invalid, or nothing was measured.
 func (r *Report) Failed() bool { return r.Losses.Any() || r.Verified == 0 }
+
+// receiptsPerSecond returns the rate at which the network worked. It exceeds RatePerSecond if the backlog of an
+// open loop shrank within the window.
+func (r *Report) receiptsPerSecond() float64 {
+	if r.Configuration.Rate == 0 || r.Configuration.Duration == 0 {
+		return r.RatePerSecond
+	}
+	return max(r.RatePerSecond, float64(r.Measurements)/r.Configuration.Duration.Seconds())
+}
 
 // DetailedReport is a Report with the results of the options ModuleCost and NeighbourCost. The report's losses and
 // totals include the neighbours, and its rate and latencies do not.
@@ -169,6 +178,7 @@ func (r *DetailedReport) Text() string {
 	if r.Module != nil {
 		fmt.Fprintf(&b, "module      %s\n", r.Module.text())
 	}
+	fmt.Fprintf(&b, "warm-up     %.1f s\n", c.Warmup.Seconds())
 	fmt.Fprintf(&b, "rate        %.1f/s: %d measurements with a verified receipt in the window\n", r.RatePerSecond,
 		r.Measurements)
 	fmt.Fprintf(&b, "blocks      %.1f/s in the window\n", r.BlocksPerSecond)
@@ -185,7 +195,9 @@ func (r *DetailedReport) Text() string {
 	if c := r.Backlog; c != nil {
 		fmt.Fprintf(&b, "backlog     %d clients had %d outages of %s each, and then sent %d measurements\n", c.Clients,
 			c.Outages, r.Configuration.Outage, c.Measurements)
-		latency("catching up", c.CatchUp)
+		if c.CatchUp.Count > 0 {
+			latency("catching up", c.CatchUp)
+		}
 	}
 	if n := r.Neighbours; n != nil {
 		fmt.Fprintf(&b, "neighbours  %s\n", n.Module.text())
@@ -214,7 +226,7 @@ func (r *Report) processTable(b *strings.Builder) {
 	fmt.Fprintf(b, "%-22s %12s %10s %10s %14s %12s %8s\n", "process", "CPU us each", "user", "system",
 		"written B each", "peak MiB", "cores")
 	for _, p := range r.Processes {
-		cores := p.CPUMicros * r.RatePerSecond / 1e6
+		cores := p.CPUMicros * r.receiptsPerSecond() / 1e6
 		fmt.Fprintf(b, "%-22s %12.1f %10.1f %10.1f %14.0f %12.1f %8.3f\n", p.Name, p.CPUMicros, p.UserMicros,
 			p.SystemMicros, p.WrittenBytes, float64(p.PeakBytes)/(1<<20), cores)
 	}

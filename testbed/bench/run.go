@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -33,7 +34,8 @@ type run struct {
 	sets      *sets
 	vectors   *pool
 	senders   []*sender
-	tally     *tally // of the current load
+	tally     *tally                 // of the current load
+	window    atomic.Pointer[window] // of the current load; nil until the end of its warm-up is known
 	backlog   backlog
 	killed    []string // written only by load.edges
 
@@ -302,6 +304,10 @@ func (r *run) measure(ctx context.Context) (*Report, error) {
 	}
 	report.RatePerSecond, report.Latency, report.LatencyCorrected = l.results(r.Options)
 	report.Measurements = l.counted.Load()
+	report.Configuration.Warmup = l.warmup
+	if l.warning != "" {
+		report.Warnings = append(report.Warnings, l.warning)
+	}
 	return report, r.conclude(ctx, report, meter)
 }
 

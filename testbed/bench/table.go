@@ -2,6 +2,7 @@ package bench
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -33,6 +34,7 @@ func (r *Report) Name() string {
 		{c.BlockInterval < 0, "not paced"},
 		{c.Backlog > 0, fmt.Sprintf("%.0f %% backlog", 100*c.Backlog)},
 		{r.Killed != "", "leader killed"},
+		{slices.ContainsFunc(r.Warnings, warnsOfBacklog), "not steady"},
 	} {
 		if w.differs {
 			words = append(words, w.word)

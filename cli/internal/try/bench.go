@@ -30,8 +30,9 @@ program, or on the PATH.
 
 Each client simulates one meter. By default, a client sends its next sample as
 soon as the previous one is answered. --per-second sets a fixed total rate
-instead. With --backlog, some clients repeatedly lose their connection and then
-send everything they captured while offline.
+instead. The warm-up then lasts until the backlog of the start has gone, and the
+report warns if it does not go. With --backlog, some clients repeatedly lose
+their connection and then send everything they captured while offline.
 
 --module-cost gives the meters a generated module, calibrated on this machine.
 --neighbour-cost adds a separate group of meters with such a module, whose
@@ -133,7 +134,7 @@ func networkFlags(c *cobra.Command, o *stick.Options) {
 		"number of organisations that run an endorser, up to 3")
 	f.IntVar(&o.Clients, "clients", o.Clients, "number of clients, each with its own meter, key and connection")
 	base.DurationVar(f, &o.Duration, "duration", o.Duration, "length of the measured window")
-	base.DurationVar(f, &o.Warmup, "warmup", o.Warmup, "duration of the load before the measured window")
+	base.DurationVar(f, &o.Warmup, "warmup", o.Warmup, "minimum duration of the load before the measured window")
 	base.DurationVar(f, &o.Drain, "drain", o.Drain, "how long to wait for responses after the measured window")
 	f.StringVar(&o.Meters, "kind", o.Meters, "key `type` of the meters: ed25519, p256 or mixed")
 	base.Alias(f, "kind", "meters")
