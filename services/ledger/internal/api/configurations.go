@@ -87,7 +87,7 @@ func (s *Server) certifiedConfiguration(block state.BlockRef) (*recordv1.Certifi
 // ofBlock returns the certificate, by both quorums, of exactly the block that contains a configuration. The
 // certificate is in the archive or, by rule C6, in the header of the next block. For the genesis block, the earliest
 // available certificate is used. A recovery's header has no certificate, and the block before it may never have had
-// one. The recovery's own certificate then proves that block.
+// one. The recovery's own certificate then proves that block, unless that block is a recovery too.
 func (s *Server) ofBlock(block state.BlockRef) (note []byte, size uint64, err error) {
 	c, ok, err := s.Certificates.From(block.Height)
 	if err != nil {
@@ -119,11 +119,11 @@ func (s *Server) ofBlock(block state.BlockRef) (note []byte, size uint64, err er
 		if h := r.GetBlockHeader(); h.GetCertifiedHeight() == block.Height && len(h.GetCertificate()) > 0 {
 			return h.GetCertificate(), block.Size, nil
 		}
-		_, following, err := epoch.Change(s.Store, next.Height)
+		own, following, err := epoch.Change(s.Store, next.Height)
 		if err != nil {
 			return nil, 0, err
 		}
-		if following.GetRecovery() != nil {
+		if following.GetRecovery() != nil && own.GetRecovery() == nil {
 			return s.ofBlock(next)
 		}
 	}
