@@ -1,4 +1,5 @@
-// Package recoveries relates the recoveries in a history of configurations to trust bundles.
+// Package recoveries relates the recoveries in a history of configurations to trust bundles, and checks that
+// verifiers can accept a new one.
 //
 // Source: docs/architecture.md, rule C8; docs/adr/0039-a-meter-and-abandoned-blocks.md.
 package recoveries

@@ -25,6 +25,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/plural"
+	"github.com/lacre-metrology/lacre/internal/recoveries"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
@@ -73,9 +74,6 @@ func Draft(archive *datadir.Archive, locks []*envelope.Envelope, o Order, issued
 	if err != nil {
 		return nil, classify(err)
 	}
-	if err := checkProvable(archive, inForce, plan); err != nil {
-		return nil, err
-	}
 	p := plan.Continue
 	m := proto.CloneOf(inForce.Message)
 	m.Header = &recordv1.StatementHeader{
@@ -111,31 +109,10 @@ func Draft(archive *datadir.Archive, locks []*envelope.Envelope, o Order, issued
 	if m.Quorum = o.Quorum; m.Quorum == 0 {
 		m.Quorum = founding.DefaultQuorum(len(m.Replicas))
 	}
+	if err := recoveries.CheckProvable(inForce, m); err != nil {
+		return nil, &RefusedError{err}
+	}
 	return r, nil
-}
-
-// checkProvable refuses a recovery that directly follows one that was never certified. Verifiers accept a recovery
-// only with the certificate of its own block (package governance), so they would reject the continued ledger.
-func checkProvable(archive *datadir.Archive, inForce *state.Config, plan *state.RecoveryPlan) error {
-	if inForce.Message.GetRecovery() == nil || plan.Continue.Height > inForce.Height {
-		return nil // a later block has the certificate in its header (rule C6)
-	}
-	for _, s := range plan.Survivors {
-		if s.Lock.GetCertified().GetHeight() >= inForce.Height {
-			return nil
-		}
-	}
-	block, err := archive.Block(inForce.Height)
-	if err != nil {
-		return unreadable(err)
-	}
-	if len(block.Certificate) > 0 {
-		return nil
-	}
-	cause := fmt.Errorf("block %d is a recovery of which no survivor has a certificate, so verifiers would reject a "+
-		"ledger that continues from it", inForce.Height)
-	return &RefusedError{remedy.With(cause, "start the replicas of that recovery until they certify its block; if "+
-		"they cannot, restore a backup from before that recovery or from after its certificate")}
 }
 
 // classify returns an error of planning either as a refusal of the locks, or as a failure to read the ledger.

@@ -30,6 +30,12 @@ func (c *cluster) recovery(survivors ...string) *envelope.Envelope {
 // recoveryFrom is like recovery, but continues from the drafter's newest block.
 func (c *cluster) recoveryFrom(drafter string, survivors ...string) *envelope.Envelope {
 	c.t.Helper()
+	return c.recoveryLeavingOut("", drafter, survivors...)
+}
+
+// recoveryLeavingOut is like recoveryFrom, but one of the survivors only gives its lock.
+func (c *cluster) recoveryLeavingOut(leftOut, drafter string, survivors ...string) *envelope.Envelope {
+	c.t.Helper()
 	var locks []*envelope.Envelope
 	m := c.nextConfig()
 	inForce := state.Config{Message: c.nextConfig()}
@@ -44,6 +50,9 @@ func (c *cluster) recoveryFrom(drafter string, survivors ...string) *envelope.En
 		c.must(err)
 		m.Recovery.Locks = append(m.Recovery.Locks, &recordv1.Envelope{PayloadType: lock.PayloadType, Payload: lock.Payload,
 			Signatures: []*recordv1.EnvelopeSignature{{KeyId: lock.Signatures[0].KeyID, Signature: lock.Signatures[0].Sig}}})
+		if id == leftOut {
+			continue
+		}
 		m.Replicas = append(m.Replicas, &recordv1.Replica{NodeId: id, Organisation: inForce.Replica(id).GetOrganisation(),
 			CosignerKey: said.CosignerKey, LogKey: said.LogKey})
 		for _, path := range []string{nextKey(n.config.CosignerKey), nextKey(n.config.LogKey)} {
@@ -61,7 +70,7 @@ func (c *cluster) recoveryFrom(drafter string, survivors ...string) *envelope.En
 	m.Recovery.Height, m.Recovery.Header, m.Recovery.Size, m.Recovery.Root = p.Height, p.Header.Bytes(), p.Size,
 		p.Root.Bytes()
 	m.Recovery.OrderingIndex = plan.OrderingIndex
-	n := len(survivors)
+	n := len(m.Replicas)
 	m.Quorum = uint32(n - (n-1)/3)
 	payload, err := wire.Encode(m)
 	c.must(err)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/internal/recoveries"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/recovery"
@@ -477,6 +478,10 @@ func (r *recoveryRun) findFinal() *finalCopy {
 
 // conclude applies the final copy to the organisation's replica, if it has one that continues.
 func (r *recoveryRun) conclude(final *finalCopy) error {
+	// An older release may have drafted it. Applying it would fail too, but only after it is stored and published.
+	if err := recoveries.CheckProvable(r.before.Config, final.config); err != nil {
+		return &recovery.RefusedError{Err: err}
+	}
 	if !r.continues() {
 		return r.user.Print(nil, "the recovery is fully signed; you have no replica to start\n")
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/recoveries"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/certify"
@@ -156,6 +157,7 @@ type Recovered struct {
 // the replica's new key. It then starts a new ordering log with the new members, and replaces the old keys with the
 // new ones. Replaced files are kept beside their replacements. If it is rerun after a crash, Recover resumes. If the
 // replica's newest block is not exactly the one that the recovery continues from, Recover fails and changes nothing.
+// It does the same if verifiers would reject the result, because the recovery directly follows an uncertified one.
 func Recover(c replica.Config, signed *envelope.Envelope, log *slog.Logger) (Recovered, error) {
 	return RecoverAt(c, signed, time.Now, log)
 }
@@ -257,6 +259,13 @@ func recoveryBlock(
 	if err != nil {
 		return nil, err
 	}
+	config, err := state.GetConfig(store)
+	if err != nil {
+		return nil, err
+	}
+	if err := recoveries.CheckProvable(config, message); err != nil {
+		return nil, err
+	}
 	tree, err := store.Range()
 	if err != nil {
 		return nil, err
@@ -272,10 +281,6 @@ func recoveryBlock(
 	}
 	next := *c
 	next.CosignerKey, next.LogKey = NextKeyFile(c.CosignerKey), NextKeyFile(c.LogKey)
-	config, err := state.GetConfig(store)
-	if err != nil {
-		return nil, err
-	}
 	signer, err := certify.OpenSigner(&next, config.Origin(), clock, storage.Lock{})
 	if err != nil {
 		return nil, err

@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/recoveries"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/certify"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fsm"
@@ -29,7 +30,7 @@ import (
 // in .before-recovery, replaces the old keys with the new ones, and initialises it as a joining replica, which fetches
 // the ledger from the others when it starts. Nothing is removed. If it is rerun after a crash, Rejoin resumes. It
 // fails if the recovery lacks a signature that this replica's known configuration requires. It also fails if the
-// replica should use Recover instead.
+// replica should use Recover instead, or if the recovery directly follows an uncertified one.
 func Rejoin(c replica.Config, signed *envelope.Envelope, log *slog.Logger) error {
 	message, err := recoveryOf(signed)
 	if err != nil {
@@ -157,6 +158,9 @@ func checkRejoin(c *replica.Config, signed *envelope.Envelope, message *recordv1
 		if p.Missing > 0 {
 			return fmt.Errorf("%s: %d signed, %d missing", p.Who, p.Signed, p.Missing)
 		}
+	}
+	if err := recoveries.CheckProvable(config, message); err != nil {
+		return err
 	}
 	return checkNextKeys(c, &state.Config{Message: message})
 }
