@@ -11,6 +11,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/memlimit"
+	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
@@ -221,6 +222,9 @@ func (s *Store) openDB(readOnly bool) error {
 		quick = new(quickWalk)
 	}
 	if err := checkSomePages(path, s.options.damaged, quick); err != nil {
+		if readOnly && s.hasWriter() { // its commits reuse pages during the check
+			return fmt.Errorf("open store: another process has %s open", path)
+		}
 		return err
 	}
 	s.unchecked = quick != nil && len(quick.partial) > 0
@@ -241,4 +245,14 @@ func (s *Store) openDB(readOnly bool) error {
 		s.transaction = tx.ID()
 		return nil
 	})
+}
+
+// hasWriter reports whether the directory is known to be open for writing.
+func (s *Store) hasWriter() bool {
+	lock, err := os.Open(filepath.Join(s.dir, durable.LockName))
+	if err != nil {
+		return false
+	}
+	defer lock.Close() //nolint:errcheck // only read from.
+	return errors.Is(portable.TryLockShared(lock), portable.ErrLocked)
 }
