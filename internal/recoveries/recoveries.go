@@ -11,6 +11,9 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 )
 
+// AwaitedFile is the file in a data directory that has the recovery by which the replica rejoins.
+const AwaitedFile = "recovery"
+
 // InBundle reports whether a trust bundle, against which history was verified, already has a recovery of that history.
 // A recovery replaces every key, so an older bundle has another policy for the recovery's block.
 func InBundle(bundle *trust.Bundle, history *governance.History, recovery governance.Configuration) bool {

@@ -562,10 +562,10 @@ func (r *recoveryRun) beginsAnother(local *localReplica, applied *storedRecovery
 		return true
 	case local.hasLostLedger():
 		return true // findSurvivor reports the error
-	case local.openErr != nil:
-		return false // it runs
+	case local.runs():
+		return false
 	case local.inForce.Digest != recovered.Digest:
-		return false // it rejoins, and has yet to fetch the ledger
+		return false // it has yet to fetch the ledger, or repeatApplied reports an outdated disk
 	}
 	// Applying a recovery ends the ban on signing (rule C7), and a restore imposes it again.
 	isQuiet, err := datadir.KeepsQuiet(local.config)
@@ -577,10 +577,21 @@ func (r *recoveryRun) repeatApplied(local *localReplica, applied *storedRecovery
 	if err := r.checkFingerprint(applied); err != nil {
 		return err
 	}
+	if err := local.checkLedgerHas(applied); err != nil {
+		return err
+	}
 	if err := keepReplicaOwner(local.config); err != nil { // the earlier run may have been killed before this
 		return err
 	}
-	r.user.Say("this recovery was applied earlier; another one would begin by stopping the replica")
+
+	r.user.Say("this recovery was applied earlier")
+	switch {
+	case local.runs():
+		r.user.Say("the replica runs, so its ledger was not checked; if it certifies nothing, or to begin another " +
+			"recovery, stop it first")
+	case r.named.checkAgainst(applied.inForce()) == nil: // the same flags fit another recovery
+		r.user.Say(`to begin another recovery, run "lacre recovery lock" with --out in the shared folder`)
+	}
 	return r.reportApplied(local, applied)
 }
 

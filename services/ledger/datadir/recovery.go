@@ -13,12 +13,14 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/recoveries"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/certify"
@@ -60,8 +62,12 @@ func exists(path string) bool {
 // in files ending in .next.pem, and reuses them on later calls. It does not change the data directory.
 func LockOf(c replica.Config) (*envelope.Envelope, error) {
 	store, err := storage.OpenReadOnly(c.StoreDir(), storage.Options{Holder: c.NodeID})
+	err = storage.AsReason(err)
+	if reason.Of(err) == reason.DataLoss {
+		return nil, fmt.Errorf("%s is damaged: %w", c.StoreDir(), err)
+	}
 	if err != nil {
-		return nil, fmt.Errorf("%s (is the replica stopped?): %w", c.StoreDir(), storage.AsReason(err))
+		return nil, fmt.Errorf("%s (is the replica stopped?): %w", c.StoreDir(), err)
 	}
 	defer store.Close() //nolint:errcheck // only read from.
 	config, err := state.GetConfig(store)
@@ -78,8 +84,10 @@ func LockOf(c replica.Config) (*envelope.Envelope, error) {
 	}
 	member := config.Replica(c.NodeID)
 	if member == nil || !bytes.Equal(member.GetCosignerKey(), tagged(own)) {
-		return nil, fmt.Errorf("cosigner_key %s is not that of replica %s in configuration %s",
-			c.CosignerKey, c.NodeID, config.Digest.Short())
+		cause := fmt.Errorf("cosigner_key %s is not that of replica %s in configuration %s, with which its ledger "+
+			"ends at block %d", c.CosignerKey, c.NodeID, config.Digest.Short(), head.Height)
+		return nil, remedy.With(cause, "if the replica has not fetched the ledger since it joined or rejoined, run "+
+			"it until it has. If it cannot, or if its disk is from before the last recovery, it counts as lost")
 	}
 	applied, err := fsm.HeldIndex(c.DataDir, store)
 	if err != nil {

@@ -21,6 +21,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/lacre-metrology/lacre/internal/recoveries"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fsm"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
@@ -42,7 +43,7 @@ func (d Dir) fetched() string         { return filepath.Join(d.History().DataDir
 
 // RecoveryFile returns the file in which a survivor that rejoins keeps the recovery's configuration (rule C8). The
 // replica needs it until it has fetched the recovery's block.
-func RecoveryFile(dataDir string) string { return filepath.Join(dataDir, "recovery") }
+func RecoveryFile(dataDir string) string { return filepath.Join(dataDir, recoveries.AwaitedFile) }
 
 // RecoveryRecordFile returns the file in which that survivor keeps the recovery's record, which includes the
 // signatures. Release 0.5.0 does not write this file.
