@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/binary"
+	"slices"
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -142,16 +143,20 @@ func (s *Server) page(ctx context.Context, request paged, last uint64,
 		}
 		next = max(next, first) // the token may be forged, and no counter is lower than the meter's first
 	} else if from := request.GetFromCapturedAtUnixNano(); from > 0 {
-		if next, err = p.firstFrom(next, from); err != nil {
+		if next, err = p.firstFrom(ctx, next, from); err != nil {
 			return nil, "", err
 		}
 	}
 	bytes := 0
-	for next = p.skip(next); next <= p.last; next = p.skip(next + 1) {
-		if err := ctx.Err(); err != nil { // a gap that was given up is walked through, and can be of any length
+	for ; ; next++ {
+		var index uint64
+		if next, index, err = p.seek(ctx, next); err != nil {
 			return nil, "", err
 		}
-		found, captured, err := p.at(next)
+		if next > p.last {
+			return list, "", nil
+		}
+		found, captured, err := p.at(index)
 		if err != nil {
 			return nil, "", err
 		}
@@ -171,7 +176,6 @@ func (s *Server) page(ctx context.Context, request paged, last uint64,
 		bytes += sizeOf(found.GetRecord())
 		list = append(list, found)
 	}
-	return list, "", nil
 }
 
 // pager reads one meter's measurements below the certified size.
@@ -181,9 +185,65 @@ type pager struct {
 	last    uint64                  // newest counter that is wanted
 	missing []*statev1.MissingRange // missing counters, ascending; a gap may span the whole range of counters
 	below   uint64                  // certified tree size
+
+	// stored lists the first counters of the meter's next pages of counters, from the counter scannedFrom on.
+	stored      []uint64
+	scannedFrom uint64
 }
 
-// skip returns the lowest counter at or above the given one that is not missing.
+// seek returns the lowest recorded counter at or above the given one, and the index of its leaf. If there is none that
+// is wanted, it returns a counter above p.last. Its cost does not depend on the length of a gap.
+func (p *pager) seek(ctx context.Context, counter uint64) (recorded, index uint64, err error) {
+	for counter = p.skip(counter); counter <= p.last; counter = p.skip(counter) {
+		if err := ctx.Err(); err != nil {
+			return 0, 0, err
+		}
+		index, ok, err := state.IndexOf(p.server.Store, p.meter, counter)
+		if err != nil || ok {
+			return counter, index, err
+		}
+
+		// The counter is in a gap that was given up. Before record version 5, the state does not keep its bounds.
+		page, err := p.server.Store.Get([]byte(state.PageKey(p.meter, counter)))
+		if err != nil {
+			return 0, 0, err
+		}
+		if page != nil {
+			counter++
+		} else if counter, err = p.nextStoredPage(counter); err != nil {
+			return 0, 0, err
+		}
+	}
+	return counter, 0, nil
+}
+
+// nextStoredPage returns the first counter of the next page of counters that has a measurement, or p.last + 1 if there
+// is none. The page of the given counter must be absent.
+//
+// A scan does not see the pages that a snapshot left out. A store that lacks such pages never gets here, because it
+// fails to read an absent page in a gap that was given up.
+func (p *pager) nextStoredPage(counter uint64) (uint64, error) {
+	if at, _ := slices.BinarySearch(p.stored, counter); counter >= p.scannedFrom && at < len(p.stored) {
+		return p.stored[at], nil
+	}
+
+	// Starting a scan is costly, so one scan reads enough pages for a whole response.
+	p.stored = nil
+	p.scannedFrom = counter
+	from := []byte(state.PageKey(p.meter, counter))
+	prefix, _, _ := state.SplitPageKey(from)
+	err := p.server.Store.Scan(prefix, from, func(key, _ []byte) bool {
+		_, page, _ := state.SplitPageKey(key)
+		p.stored = append(p.stored, page*state.CountersPerPage)
+		return len(p.stored) <= maxPage
+	})
+	if err != nil || len(p.stored) == 0 {
+		return p.last + 1, err
+	}
+	return p.stored[0], nil
+}
+
+// skip returns the lowest counter at or above the given one that is not in a gap that the chain lists.
 func (p *pager) skip(counter uint64) uint64 {
 	for _, m := range p.missing {
 		if counter >= m.GetFirst() && counter <= m.GetLast() {
@@ -193,12 +253,10 @@ func (p *pager) skip(counter uint64) uint64 {
 	return counter
 }
 
-// at returns the measurement with the given counter, and its capture time. The measurement is nil if it is missing
-// or not certified.
-func (p *pager) at(counter uint64) (*ledgerv1.ListedMeasurement, int64, error) {
-	index, ok, err := state.IndexOf(p.server.Store, p.meter, counter)
-	if err != nil || !ok || index >= p.below {
-		return nil, 0, err
+// at returns the measurement in a leaf, and its capture time. The measurement is nil if it is not certified.
+func (p *pager) at(index uint64) (*ledgerv1.ListedMeasurement, int64, error) {
+	if index >= p.below {
+		return nil, 0, nil
 	}
 	leaf, err := p.server.Store.Record(index)
 	if err != nil {
@@ -216,17 +274,20 @@ func (p *pager) at(counter uint64) (*ledgerv1.ListedMeasurement, int64, error) {
 }
 
 // firstFrom returns the lowest counter that is at least the given one and whose measurement was captured at or after
-// the given time. It can return a lower one if it meets a counter that is uncertified or in a gap that was given up.
-func (p *pager) firstFrom(low uint64, unixNano int64) (uint64, error) {
+// the given time. It can return a lower one if it meets a counter that is uncertified.
+func (p *pager) firstFrom(ctx context.Context, low uint64, unixNano int64) (uint64, error) {
 	high := p.last + 1
 	for low < high {
 		middle := low + (high-low)/2
-		probe := p.skip(middle)
+		probe, index, err := p.seek(ctx, middle)
+		if err != nil {
+			return 0, err
+		}
 		if probe >= high {
 			high = middle
 			continue
 		}
-		found, captured, err := p.at(probe)
+		found, captured, err := p.at(index)
 		if err != nil {
 			return 0, err
 		}

@@ -121,7 +121,11 @@ func pagesFrom(tx *bbolt.Tx, prefix, start []byte) *pageScan {
 		return &pageScan{}
 	}
 	p := &pageScan{cursor: b.Cursor(), prefix: prefix, start: start}
-	p.meter, p.sealed = p.cursor.First()
+	if meter, _, ok := state.SplitPageKey(start); ok {
+		p.meter, p.sealed = p.cursor.Seek(meter)
+	} else {
+		p.meter, p.sealed = p.cursor.First()
+	}
 	return p
 }
 
@@ -141,7 +145,14 @@ func (p *pageScan) before(limit []byte, visit func(key, value []byte) bool) (pro
 		if limit != nil && bytes.Compare(key, limit) > 0 {
 			return true, nil
 		}
-		if bytes.HasPrefix(key, p.prefix) && bytes.Compare(key, p.start) >= 0 && !visit(key, value) {
+		if bytes.Compare(key, p.start) < 0 {
+			continue
+		}
+		if !bytes.HasPrefix(key, p.prefix) { // all further pages are beyond the prefix too
+			p.meter = nil
+			return true, nil
+		}
+		if !visit(key, value) {
 			return false, nil
 		}
 	}

@@ -71,7 +71,10 @@ func TestPagesOfCountersAreStateLikeOther(t *testing.T) {
 				}
 				keys := slices.Sorted(maps.Keys(want))
 				for _, at := range []struct{ prefix, from string }{{"", ""}, {"p", ""}, {"p/", ""}, {"p/m-1\x00", ""},
-					{"", keys[len(keys)/2]}, {"p/", keys[len(keys)/3]}, {"q/", ""}, {"k/", "k/n"}, {"p/z", ""}} {
+					{"", keys[len(keys)/2]}, {"p/", keys[len(keys)/3]}, {"q/", ""}, {"k/", "k/n"}, {"p/z", ""},
+					{"p/m-1\x00", state.PageKey("m-1", newest[1]*state.CountersPerPage)},
+					{"p/m\x00", state.PageKey("m", (newest[0]+1)*state.CountersPerPage)},
+					{"p/", state.PageKey("m-0", 1)}} {
 					var got, expected []string
 					must(t, s.Scan([]byte(at.prefix), []byte(at.from), func(key, value []byte) bool {
 						got = append(got, string(key)+"="+string(value))
