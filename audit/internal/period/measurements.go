@@ -122,20 +122,43 @@ func (l *Ledger) Below(meter string, counter, size uint64) (found Sign, err erro
 	// A replica lists only upwards, so the search goes down in ranges that double in length.
 	for step := uint64(1); counter > 1 && found.Index == 0; step *= 2 {
 		first := counter - min(step, counter-1)
-		for s, err := range l.Listed(Selection{Meter: meter, First: first, Last: counter - 1}) {
-			if err != nil {
-				return found, err
-			}
-			if s.Index < size {
-				found = s
-			}
+		if found, err = l.lowest(Selection{Meter: meter, First: first, Last: counter - 1}, size); err != nil {
+			return Sign{}, err
 		}
-		counter = first
+		if found.Index == 0 {
+			counter = first
+		}
 	}
-	if found.Index > 0 {
-		_, _, err = l.Prove(meter, found)
+	if found.Index == 0 {
+		return Sign{}, nil
 	}
+
+	// After a long gap, the last range can contain the meter's whole history, so it is bisected instead of listed.
+	for counter-found.Counter > 1 {
+		middle := found.Counter + (counter-found.Counter)/2
+		higher, err := l.lowest(Selection{Meter: meter, First: middle, Last: counter - 1}, size)
+		if err != nil {
+			return Sign{}, err
+		}
+		if higher.Index == 0 {
+			counter = middle
+		} else {
+			found = higher
+		}
+	}
+	_, _, err = l.Prove(meter, found)
 	return found, err
+}
+
+// lowest returns the first selected measurement among the first size records, without proof. It returns the zero Sign
+// if the replica lists none.
+func (l *Ledger) lowest(s Selection, size uint64) (Sign, error) {
+	for sign, err := range l.Listed(s) {
+		if err != nil || sign.Index < size {
+			return sign, err
+		}
+	}
+	return Sign{}, nil
 }
 
 // Late returns the blocks at or above height in which the replica lists selected measurements, in ascending order.
