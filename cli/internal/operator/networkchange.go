@@ -265,6 +265,9 @@ func showChange(ctx context.Context, a *base.App, e *envelope.Envelope, known *s
 		return err
 	} else if m != nil && known != nil {
 		before := known.Config.Message
+		if limit := m.GetLimits().GetMaxMissingRanges(); limit != before.GetLimits().GetMaxMissingRanges() {
+			warnOfGapLimit(a, limit)
+		}
 		v.Difference = change.Difference(before, m)
 		fmt.Fprintf(&b, "configuration %d of network %s, after %d in force\n  %s\n", m.GetHeader().GetSequence(),
 			m.GetName(),

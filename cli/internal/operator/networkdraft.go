@@ -74,7 +74,8 @@ func (d *networkDraft) flags(c *cobra.Command) {
 		"age after which a sample is recorded as late")
 	base.DurationVar(f, &d.future, "future-bound", time.Duration(limits.FutureBoundNano),
 		"how far the capture time may be ahead of its block; at least 10s")
-	f.Uint32Var(&d.maxMissing, "max-missing-ranges", limits.MaxMissingRanges, "how many gaps a meter may have at a time")
+	f.Uint32Var(&d.maxMissing, "max-missing-ranges", limits.MaxMissingRanges,
+		"how many gaps a meter may have at a time; less than the default can lose late samples")
 	f.Uint32Var(&d.maxUncertain, "max-uncertified-blocks", limits.MaxUncertifiedBlocks,
 		"how many blocks the ledger may be ahead of its certificates")
 	f.Uint32Var(&d.recordVersion, "record-version", 0, "record version of the genesis, which every meter must know; "+
@@ -156,6 +157,7 @@ func runNetworkDraft(a *base.App, d *networkDraft, members []string) error {
 
 // printDraft shows a draft.
 func printDraft(a *base.App, d *founding.Draft) error {
+	warnOfGapLimit(a, d.Terms.Limits.MaxMissingRanges)
 	return a.Print(struct {
 		NetworkID string             `json:"network_id"`
 		Terms     founding.Terms     `json:"terms"`

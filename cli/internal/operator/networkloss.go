@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/health"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/platform/endorsing"
@@ -26,6 +27,16 @@ func warnOfLoss(a *base.App, causes []health.Cause, err error) {
 	for _, c := range causes {
 		a.Say("warning: %s", c.Warning())
 	}
+}
+
+// warnOfGapLimit warns if a drafted max-missing-ranges is below the default, for which gateways are designed (ADR 64).
+func warnOfGapLimit(a *base.App, limit uint32) {
+	safe := founding.DefaultLimits().MaxMissingRanges
+	if limit >= safe {
+		return
+	}
+	a.Say("warning: max-missing-ranges is %d, so a late backlog can lose samples: they overtake each other, and the "+
+		"ledger permanently gives up a late gap beyond this limit; draft again with %d or more", limit, safe)
 }
 
 // warnOfLossIn calls warnOfLoss for a signer who is connected to the ledger.
