@@ -55,6 +55,9 @@ grep -q '^the gateway took the heartbeat' commands.out
 grep -q '^meter: sent a heartbeat' commands.out
 if grep '^relay:' commands.out >&2; then exit 1; fi # it reports what it could not deliver, and continues
 
+# The Python meter reconnects and backs off.
+PYTHONPATH=stubs /usr/bin/python3 -B "$src/examples/meter-py/test_retries.py"
+
 # A recording with decimal commas is refused, because wrong values would be signed.
 sed 's/,/;/; s/[.]/,/g' "$src/meter/testdata/example.csv" >commas.csv
 PYTHONPATH=stubs /usr/bin/python3 "$src/examples/meter-py/main.py" .lacre/dev/meters/py-meter .lacre/dev/trust "$gateway" \

@@ -9,7 +9,7 @@ METER-DIRECTORY is what `lacre meter keygen` and `lacre meter register` made, wi
 TRUST is the network's trust bundle, GATEWAY host:port, and CA the certificate that the gateway's own must be of.
 docs/tutorials/your-own-meter.md says how to make the stubs and where the files come from.
 
-Signing, outbox and verifier are those of ../verify-py; this file connects them to a gateway.
+Signing, outbox and verifier are those of ../verify-py; this file and retries.py connect them to a gateway.
 
 Unlike the Go SDK, it accepts receipts, blocks and positions from retired replica keys. A real meter must also follow
 "Meters and replaced signers" in docs/formats.md.
@@ -20,7 +20,7 @@ import os
 import sys
 import time
 from pathlib import Path
-from typing import List, Set
+from typing import List, Optional, Set
 
 import grpc
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
@@ -28,6 +28,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 
 from lacre.ingest.v1.ingest_pb2 import GetHeadRequest, GetHeadResponse, SubmitHeartbeatRequest, SubmitRequest
 from lacre.ingest.v1.ingest_pb2_grpc import IngestServiceStub
+from retries import Connection, retry_each
 
 sys.path.append(str(Path(__file__).resolve().parent.parent / "verify-py"))
 import meter
@@ -39,11 +40,11 @@ NOT_SYNCHRONISED, RICE = 3, 2  # docs/formats.md, "Messages"
 ANSWER_WITHIN = 30  # seconds
 
 
-def connect(gateway: str, ca: Path, directory: Path) -> IngestServiceStub:
+def connect(gateway: str, ca: Path, directory: Path) -> Connection:
     """Connects with the meter's registered TLS key, and accepts only a certificate issued by the CA."""
     credentials = grpc.ssl_channel_credentials(ca.read_bytes(), (directory / "tls.pem").read_bytes(),
                                                (directory / "tls.crt").read_bytes())
-    return IngestServiceStub(grpc.secure_channel(gateway, credentials))
+    return Connection(gateway, credentials)
 
 
 def open_meter(directory: Path) -> meter.Meter:
@@ -58,12 +59,11 @@ def open_meter(directory: Path) -> meter.Meter:
                        meter.Outbox(str(outbox), 1))
 
 
-def wait(reason: str, detail: str, said: Set[str]) -> None:
-    """Waits before a retry. Prints each reason once."""
+def report_retry(reason: str, detail: str, said: Set[str]) -> None:
+    """Prints each reason for a retry once."""
     if reason and reason not in said:
         said.add(reason)
         print(detail + " (trying again)", file=sys.stderr)
-    time.sleep(1)
 
 
 def place(gateway: IngestServiceStub, meter_id: str) -> GetHeadResponse:
@@ -73,26 +73,26 @@ def place(gateway: IngestServiceStub, meter_id: str) -> GetHeadResponse:
         head = gateway.GetHead(GetHeadRequest(meter_id=meter_id), timeout=ANSWER_WITHIN)
         if head.place.told:
             return head
-        wait("not registered",
-             "the gateway has not reported the position of %s; if this persists, the meter is not registered with "
-             "the tls.pem that is used here" % meter_id, said)
+        report_retry("not registered",
+                     "the gateway has not reported the position of %s; if this persists, the meter is not registered "
+                     "with the tls.pem that is used here" % meter_id, said)
+        time.sleep(1)
 
 
-def deliver(gateway: IngestServiceStub, waiting: Path, trust: tlog.TrustBundle) -> None:
-    """Sends a sample until its receipt verifies: the same bytes each time."""
+def submit(gateway: IngestServiceStub, waiting: Path, trust: tlog.TrustBundle, said: Set[str]) -> Optional[float]:
+    """Sends a sample once. Returns None if its receipt verifies, and otherwise the gateway's retry hint in seconds."""
     sample = json.loads(waiting.read_text())
     request = SubmitRequest(header=bytes.fromhex(sample["header"]), signature=bytes.fromhex(sample["signature"]),
                             raw_vector=bytes.fromhex(sample["raw_vector"]))
-    said: Set[str] = set()
-    while True:
-        answer = gateway.Submit(request, timeout=ANSWER_WITHIN)
-        if answer.refusal.permanent:
-            waiting.rename(waiting.with_suffix(".refused"))  # kept: a refusal proves nothing
-            sys.exit("refused: %s: %s" % (answer.refusal.reason, answer.refusal.detail))
-        if answer.HasField("receipt"):
-            break
+    answer = gateway.Submit(request, timeout=ANSWER_WITHIN)
+    if answer.refusal.permanent:
+        waiting.rename(waiting.with_suffix(".refused"))  # kept: a refusal proves nothing
+        sys.exit("refused: %s: %s" % (answer.refusal.reason, answer.refusal.detail))
+    if not answer.HasField("receipt"):
         refusal = answer.refusal  # transient; without a reason the answer is pending
-        wait(refusal.reason, "not accepted yet: %s: %s" % (refusal.reason, refusal.detail), said)
+        report_retry(refusal.reason, "not accepted yet: %s: %s" % (refusal.reason, refusal.detail), said)
+        return refusal.retry_after_millis / 1000
+
     judged = verify.Verifier(answer.receipt.receipt, trust)
     report = judged.run()
     if report["verdict"] != verify.VERIFIED or judged.measurement["header"] != request.header:
@@ -101,6 +101,7 @@ def deliver(gateway: IngestServiceStub, waiting: Path, trust: tlog.TrustBundle) 
     receipt.write_bytes(answer.receipt.receipt)
     waiting.unlink()
     print("sample %d is certified: %s" % (judged.header["counter"], receipt))
+    return None
 
 
 def split_wide(counts: List[int]) -> List[List[int]]:
@@ -135,9 +136,9 @@ def main(arguments: List[str]) -> None:
     directory, trust_file, ca = (Path(arguments[i]) for i in (0, 1, 3))
     trust = tlog.TrustBundle(trust_file.read_bytes())
     own = open_meter(directory)
-    gateway = connect(arguments[2], ca, directory)
+    connection = connect(arguments[2], ca, directory)
 
-    head = place(gateway, own.meter_id)
+    head = connection.call(lambda gateway: place(gateway, own.meter_id))
     counter, digest = meter.newest_sample(head.place.proofs, trust, own.meter_id)
     if own.outbox.go_on_after(counter, digest):
         print("the outbox was lost or old: going on after sample %d" % counter)
@@ -146,11 +147,13 @@ def main(arguments: List[str]) -> None:
     if len(arguments) == 5:
         own.sample(read(Path(arguments[4]), wide), time.time_ns(), NOT_SYNCHRONISED, height, block, RICE)
     else:
-        record = own.heartbeat(time.time_ns(), NOT_SYNCHRONISED, height, block)
-        gateway.SubmitHeartbeat(SubmitHeartbeatRequest(record=record), timeout=ANSWER_WITHIN)
+        request = SubmitHeartbeatRequest(record=own.heartbeat(time.time_ns(), NOT_SYNCHRONISED, height, block))
+        connection.call(lambda gateway: gateway.SubmitHeartbeat(request, timeout=ANSWER_WITHIN))
         print("the gateway took the heartbeat")
-    for waiting in sorted(Path(own.outbox.folder).glob("*.json")):  # this one, and what earlier runs left
-        deliver(gateway, waiting, trust)
+
+    outbox = sorted(Path(own.outbox.folder).glob("*.json"))  # this sample, and what earlier runs left
+    said: Set[str] = set()
+    retry_each(outbox, lambda waiting: connection.call(lambda gateway: submit(gateway, waiting, trust, said)))
 
 
 def proxy() -> str:

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,12 +42,20 @@ type fixture struct {
 	head    *ingestv1.GetHeadResponse
 	answer  *ingestv1.SubmitResponse
 	heard   []string
+
+	deferred map[uint64]*ingestv1.SubmitResponse // by counter; these replace answer
+	failure  error                               // ends each call of Submit
+	attempts map[uint64][]time.Time              // when each counter was submitted
 }
 
 // withRelay runs a test after the relay's greeting. The gateway reports no position, and certifies f.sample.
-func withRelay(t *testing.T, test func(t *testing.T, f *fixture)) {
+// Each option changes the fixture before the relay starts.
+func withRelay(t *testing.T, test func(t *testing.T, f *fixture), options ...func(*fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
+		for _, option := range options {
+			option(f)
+		}
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		reader, writer := io.Pipe()
@@ -73,7 +82,8 @@ func newFixture(t *testing.T) *fixture {
 	index := n.Measure([]int{0, 1}, receipttest.Capture{Meter: "m-1", Samples: receipttest.Pulse(100, 3)})[0]
 	measured := must(record.Parse(n.Store.Leaves[index])).GetMeasurement()
 
-	f := &fixture{t: t, ledger: n, ended: make(chan error, 1)}
+	f := &fixture{t: t, ledger: n, ended: make(chan error, 1),
+		deferred: map[uint64]*ingestv1.SubmitResponse{}, attempts: map[uint64][]time.Time{}}
 	f.sample = &statetest.Capture{Sample: must(sample.Parse(measured.GetHeader())), Signature: measured.GetSignature(),
 		Raw: n.Raw(index)}
 	f.block = fmt.Sprintf("block %d %s %d", n.Store.Head().Height, n.Store.Head().Header, n.Newest().MedianTime())
@@ -115,14 +125,16 @@ func (f *fixture) GetHead(context.Context, *ingestv1.GetHeadRequest,
 	return proto.CloneOf(f.head), nil
 }
 
-func (f *fixture) Submit(context.Context, *ingestv1.SubmitRequest,
-	...grpc.CallOption) (*ingestv1.SubmitResponse, error) {
+func (f *fixture) Submit(_ context.Context, request *ingestv1.SubmitRequest,
+	_ ...grpc.CallOption) (*ingestv1.SubmitResponse, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.offline {
 		return nil, errors.New("offline")
 	}
-	return f.answer, nil
+	counter := must(sample.Parse(request.GetHeader())).Counter
+	f.attempts[counter] = append(f.attempts[counter], time.Now())
+	return cmp.Or(f.deferred[counter], f.answer), f.failure
 }
 
 func (f *fixture) Write(p []byte) (int, error) {

@@ -62,8 +62,10 @@ func run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	connection, err := grpc.NewClient(gateway.Address,
-		append(meter.TransportOptions(), path.DialOptions(credentials.NewTLS(config.TLS))...)...)
+	connection, err := newConnection(func() (*grpc.ClientConn, error) {
+		return grpc.NewClient(gateway.Address,
+			append(meter.TransportOptions(), path.DialOptions(credentials.NewTLS(config.TLS))...)...)
+	})
 	if err != nil {
 		return err
 	}

@@ -58,13 +58,14 @@ func (r *relay) run(ctx context.Context, in io.Reader) error {
 			return err
 		}
 		r.logRetry(err)
-		if !pause(ctx) {
+		if !pause(ctx, retryAfter) {
 			return context.Cause(ctx)
 		}
 	}
 	var answering sync.WaitGroup
 	answering.Go(func() { r.answerQuestions(ctx, questions) })
 
+	samples := &deliveries{forward: r.forward, done: signed.done, overtaken: make(chan struct{}, maxOvertaken)}
 	ticks := time.Tick(blockEvery)
 	for {
 		select {
@@ -76,25 +77,22 @@ func (r *relay) run(ctx context.Context, in io.Reader) error {
 			switch {
 			case !open:
 				answering.Wait()
+				samples.running.Wait()
 				return context.Cause(ctx)
 			case q.sample == nil: // not retried, since the next heartbeat supersedes it
 				r.logRetry(r.network.submitHeartbeat(ctx, q))
+				signed.done(q)
 			default:
-				for !r.forward(ctx, q) {
-					if !pause(ctx) {
-						return context.Cause(ctx)
-					}
-				}
+				samples.deliver(ctx, q)
 			}
-			signed.done(q)
 		}
 	}
 }
 
 // pause waits before a retry. It returns false if the relay has stopped.
-func pause(ctx context.Context) bool {
+func pause(ctx context.Context, delay time.Duration) bool {
 	select {
-	case <-time.After(retryAfter):
+	case <-time.After(delay):
 		return true
 	case <-ctx.Done():
 		return false
@@ -233,26 +231,30 @@ func (r *relay) isAwaitingTime(err error) bool {
 	return time.Since(r.noTimeSince) < timeWithin
 }
 
-// forward submits a sample once, and reports whether the meter got a final answer.
-func (r *relay) forward(ctx context.Context, q *request) bool {
+// forward submits a sample once, and gives the meter the answer if it is final.
+func (r *relay) forward(ctx context.Context, q *request) attempt {
 	answer, err := r.network.submit(ctx, q)
 	if err != nil {
 		r.logRetry(err)
-		return false
+		return failedAttempt(err)
 	}
 	if refusal := answer.GetRefusal(); refusal != nil {
-		return r.handleRefusal(ctx, q, refusal)
+		if r.handleRefusal(ctx, q, refusal) {
+			return attempt{settled: true}
+		}
+		return attempt{deferred: true, hint: time.Duration(refusal.GetRetryAfterMillis()) * time.Millisecond}
 	}
 	text := answer.GetReceipt().GetReceipt()
 	if len(text) == 0 { // pending
-		return false
+		return attempt{deferred: true}
 	}
+
 	// The meter erases the sample when it reads the answer, so the receipt must be on disk first.
 	s := q.sample
 	file := filepath.Join(r.receipts, fmt.Sprintf("%d.tlog", s.Counter))
 	if err := durable.WriteFile(file, text, 0o600); err != nil {
 		r.stop(fmt.Errorf("store the receipt of sample %d: %w", s.Counter, err))
-		return false
+		return attempt{}
 	}
 	r.recovered()
 	if q.checked {
@@ -260,7 +262,7 @@ func (r *relay) forward(ctx context.Context, q *request) bool {
 	} else {
 		r.say(fmt.Sprintf("receipt %d", s.Counter))
 	}
-	return true
+	return attempt{settled: true}
 }
 
 // handleRefusal reports whether a refusal is final, and if so forwards it to the meter.

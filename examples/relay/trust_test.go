@@ -100,7 +100,7 @@ func TestB6_TheRelayLearnsOfAReplacementAndRemembersIt(t *testing.T) {
 		t.Helper()
 		f.answer = receiptOf(receipt)
 		f.heard = nil
-		final := f.relay.forward(t.Context(), must(parseRequest(lineOf(c))))
+		final := f.relay.forward(t.Context(), must(parseRequest(lineOf(c)))).settled
 		if final != (len(want) > 0) || !slices.Equal(f.heard, want) {
 			t.Fatalf("the meter got %q, want %q; the log is %s", f.heard, want, &log)
 		}

@@ -1,0 +1,69 @@
+"""Reconnecting and backing off: "Retries" in docs/formats.md."""
+import random
+import sys
+import time
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Callable, Optional, Sequence, TypeVar
+
+import grpc
+
+from lacre.ingest.v1.ingest_pb2_grpc import IngestServiceStub
+
+RECONNECTS = 2  # for one call, before the run ends
+FIRST_BACKOFF = 1.0  # seconds
+MAX_BACKOFF = 30.0
+MAX_HINT = 300.0
+# Later samples overtake a deferred one, which leaves a gap in the meter's counters. The ledger allows 64 by default.
+WINDOW = 16
+
+Result = TypeVar("Result")
+
+
+class Connection:
+    """A connection to a gateway that is replaced when a call gets no answer in time. It sends no keepalives."""
+
+    def __init__(self, address: str, credentials: grpc.ChannelCredentials) -> None:
+        self.address = address
+        self.credentials = credentials
+        self.channel = self._open()
+
+    def _open(self) -> grpc.Channel:
+        # By default, channels to one address share their TCP connection, even a dead one.
+        return grpc.secure_channel(self.address, self.credentials, [("grpc.use_local_subchannel_pool", 1)])
+
+    def call(self, step: Callable[[IngestServiceStub], Result]) -> Result:
+        """Runs step, and repeats it on a new connection if one of its calls times out."""
+        for _ in range(RECONNECTS):
+            try:
+                return step(IngestServiceStub(self.channel))
+            except grpc.RpcError as err:
+                if err.code() != grpc.StatusCode.DEADLINE_EXCEEDED:
+                    raise
+            print("the gateway did not answer in time (reconnecting)", file=sys.stderr)
+            self.channel.close()
+            self.channel = self._open()
+        return step(IngestServiceStub(self.channel))
+
+
+@dataclass
+class Pending:
+    sample: Path
+    due: float = float("-inf")  # on the monotonic clock
+    backoff: float = FIRST_BACKOFF
+
+
+def retry_each(samples: Sequence[Path], submit: Callable[[Path], Optional[float]]) -> None:
+    """Submits each sample until submit returns None. Any other result is a retry hint in seconds, or 0 for none."""
+    queue = [Pending(sample) for sample in samples]
+    while queue:
+        first = min(queue[:WINDOW], key=lambda pending: pending.due)
+        time.sleep(max(0.0, first.due - time.monotonic()))
+        hint = submit(first.sample)
+        if hint is None:
+            queue.remove(first)
+            continue
+
+        delay = random.uniform(first.backoff / 2, first.backoff)  # so that meters do not retry together
+        first.due = time.monotonic() + max(delay, min(hint, MAX_HINT))
+        first.backoff = min(2 * first.backoff, MAX_BACKOFF)

@@ -1,0 +1,141 @@
+"""Tests of retries.py. examples/check.sh runs them, with the generated stubs in PYTHONPATH."""
+import os
+import random
+import select
+import socket
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Callable, Dict, List, Optional, Set
+from unittest import mock
+
+import grpc
+
+import retries
+from lacre.ingest.v1.ingest_pb2 import GetHeadRequest, GetHeadResponse
+from lacre.ingest.v1.ingest_pb2_grpc import (IngestServiceServicer, IngestServiceStub,
+                                             add_IngestServiceServicer_to_server)
+
+PATIENT = 600  # seconds for a call that must succeed
+HASTY = 0.1  # seconds for a call that cannot succeed
+
+
+class Gateway(IngestServiceServicer):
+    def GetHead(self, request: GetHeadRequest, context: grpc.ServicerContext) -> GetHeadResponse:
+        return GetHeadResponse(proof=b"head")
+
+
+class Proxy:
+    """Forwards loopback connections to a port, and discards the data of those that were silenced."""
+
+    def __init__(self, port: int) -> None:
+        self.port = port
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.accepted = 0
+        self.silenced = 0  # the number of connections, from the first, whose data is discarded
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def accept(self) -> None:
+        while True:
+            client, _ = self.listener.accept()
+            self.accepted += 1
+            threading.Thread(target=self.forward, args=(client, self.accepted), daemon=True).start()
+
+    def forward(self, client: socket.socket, number: int) -> None:
+        with client, socket.create_connection(("127.0.0.1", self.port)) as server:
+            try:
+                while True:
+                    source = select.select([client, server], [], [])[0][0]
+                    data = source.recv(65536)
+                    if not data:
+                        return
+                    if number > self.silenced:
+                        (server if source is client else client).sendall(data)
+            except ConnectionError:
+                return
+
+
+class TestConnection(unittest.TestCase):
+    def setUp(self) -> None:
+        for name in ("grpc_proxy", "https_proxy", "http_proxy"):  # gRPC would use them even for this machine
+            os.environ.pop(name, None)
+        self.server = grpc.server(ThreadPoolExecutor(1))
+        add_IngestServiceServicer_to_server(Gateway(), self.server)
+        self.proxy = Proxy(self.server.add_secure_port("127.0.0.1:0", grpc.local_server_credentials()))
+        self.server.start()
+        self.addCleanup(self.server.stop, None)
+
+        address = "127.0.0.1:%d" % self.proxy.listener.getsockname()[1]
+        self.connection = retries.Connection(address, grpc.local_channel_credentials())
+        self.addCleanup(lambda: self.connection.channel.close())
+
+    def get_head(self, timeouts: List[float]) -> bytes:
+        """Makes one call, whose attempts have the given timeouts."""
+        def step(gateway: IngestServiceStub) -> bytes:
+            return gateway.GetHead(GetHeadRequest(), timeout=timeouts.pop(0)).proof
+        return self.connection.call(step)
+
+    def test_a_silent_connection_is_replaced(self) -> None:
+        self.get_head([PATIENT])
+        self.get_head([PATIENT])
+        self.assertEqual(self.proxy.accepted, 1)
+
+        self.proxy.silenced = 1
+        self.assertEqual(self.get_head([HASTY, PATIENT]), b"head")
+        self.assertEqual(self.proxy.accepted, 2)
+
+    def test_a_silent_gateway_ends_the_run(self) -> None:
+        self.proxy.silenced = 1000
+        timeouts = [HASTY] * (retries.RECONNECTS + 1)
+        with self.assertRaises(grpc.RpcError):
+            self.get_head(timeouts)
+        self.assertEqual(timeouts, [])
+
+
+class Clock:
+    """Replaces the module time."""
+    now = 0.0
+
+    def monotonic(self) -> float:
+        return self.now
+
+    def sleep(self, seconds: float) -> None:
+        self.now += seconds
+
+
+def simulate(count: int, answer: Callable[[int, float], Optional[float]]) -> Dict[int, List[float]]:
+    """Returns when each of count samples was submitted. answer gets a sample's number and the time."""
+    clock = Clock()
+    attempts: Dict[int, List[float]] = {number: [] for number in range(count)}
+
+    def submit(sample: Path) -> Optional[float]:
+        attempts[int(sample.name)].append(clock.now)
+        return answer(int(sample.name), clock.now)
+
+    with mock.patch.object(retries, "time", clock), mock.patch.object(retries, "random", random.Random(1)):
+        retries.retry_each([Path(str(number)) for number in attempts], submit)
+    return attempts
+
+
+class TestBackoff(unittest.TestCase):
+    def test_delays_grow_to_a_cap_without_a_useful_hint(self) -> None:
+        for hint in (0.0, 0.1):
+            times = simulate(1, lambda _, now: hint if now < 600 else None)[0]
+            for i, (before, after) in enumerate(zip(times, times[1:])):
+                limit = min(2**i, 30)
+                self.assertTrue(limit / 2 <= after - before <= limit, (hint, i, times))
+
+    def test_a_long_hint_is_capped_and_delays_no_other_sample(self) -> None:
+        attempts = simulate(40, lambda number, now: 3600 if number == 0 and now < 500 else None)
+        self.assertEqual(attempts.pop(0), [0, 300, 600])
+        self.assertEqual(list(attempts.values()), [[0]] * 39)
+
+    def test_gaps_are_bounded(self) -> None:
+        attempts = simulate(200, lambda number, now: 60 if number % 2 == 0 and now == 0 else None)
+        overtaken: Set[int] = {number for number, times in attempts.items() if len(times) > 1}
+        self.assertEqual(len(overtaken), retries.WINDOW)
+
+
+if __name__ == "__main__":
+    unittest.main()
