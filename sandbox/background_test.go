@@ -2,6 +2,7 @@ package sandbox
 
 import (
 	"bytes"
+	"context"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -17,10 +18,10 @@ type slow struct {
 	calls atomic.Int64
 }
 
-func (s *slow) execute(input []byte, fuelLimit uint64) (Result, error) {
+func (s *slow) execute(ctx context.Context, input []byte, fuelLimit uint64) (Result, error) {
 	s.calls.Add(1)
 	<-time.After(s.takes)
-	return s.executor.execute(input, fuelLimit)
+	return s.executor.execute(ctx, input, fuelLimit)
 }
 
 // loadSlow loads a module whose interpreter takes the given time, and whose compiled results pass through change.

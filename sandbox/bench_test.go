@@ -39,7 +39,7 @@ func BenchmarkRun(b *testing.B) {
 	for name, x := range executors(p) {
 		b.Run("engine="+name, func(b *testing.B) {
 			benchtest.Loop(b, 1, func() {
-				if r, err := x.execute(input, plenty); err != nil || r.Code() != 0 {
+				if r, err := x.execute(b.Context(), input, plenty); err != nil || r.Code() != 0 {
 					b.Fatal(r, err)
 				}
 			})
@@ -64,7 +64,7 @@ func BenchmarkSpeed(b *testing.B) {
 	for name, x := range executors(p) {
 		b.Run("engine="+name, func(b *testing.B) {
 			benchtest.Loop(b, 1, func() {
-				if r, err := x.execute(input, speedFuel); err != nil || r.Outcome != Completed {
+				if r, err := x.execute(b.Context(), input, speedFuel); err != nil || r.Outcome != Completed {
 					b.Fatal(r, err)
 				}
 			})

@@ -12,9 +12,9 @@ import (
 // Refusals have priority: they get four fifths of the accrued time. Valid results get the rest, plus any time that
 // refusals leave unused. A flood of one kind of result therefore cannot prevent the other kind from being checked.
 //
-// A check that outlasts Config.CrossCheckWait may cost many seconds. Its duration becomes a debt, which is repaid with
-// half of the accrued time and with any time that is left unused. A slow module therefore cannot prevent the other
-// modules from being checked.
+// A check that outlasts Config.CrossCheckWait may cost many seconds. Its duration becomes a debt of its program. Debts
+// are repaid in equal parts, with half of the accrued time and with any time that is left unused. A debt delays only
+// its own program's slow checks, so a slow module cannot prevent the other modules from being checked.
 type budget struct {
 	share float64          // CPU seconds per second
 	now   func() time.Time // the clock
@@ -23,14 +23,15 @@ type budget struct {
 	last     time.Time     // when the balances were last updated; guarded by mu
 	refusals time.Duration // balance for refusals, which may be negative; guarded by mu
 	valid    time.Duration // balance for valid results, which may be negative; guarded by mu
-	debt     time.Duration // unpaid duration of slow checks; guarded by mu
+
+	debts map[*Program]time.Duration // unpaid duration of slow checks, always positive; guarded by mu
 }
 
 // burst caps each balance at the amount that accrues in this much real time.
 const burst = time.Second
 
 func newBudget(share float64, now func() time.Time) *budget {
-	b := &budget{share: share, now: now, last: now()}
+	b := &budget{share: share, now: now, last: now(), debts: make(map[*Program]time.Duration)}
 	b.last = b.last.Add(-burst) // starts full, so that a fresh program is checked at once
 	return b
 }
@@ -56,19 +57,19 @@ func (b *budget) charge(refused bool, took time.Duration) {
 	*b.balance(refused) -= took
 }
 
-// borrow adds the duration of a slow check to the debt.
-func (b *budget) borrow(took time.Duration) {
+// borrow adds the duration of a slow check to a program's debt.
+func (b *budget) borrow(p *Program, took time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.accrue() // time from before the check must not repay it
-	b.debt += took
+	b.debts[p] += took
 }
 
-// indebted reports whether a slow check was still unpaid at the last call of admit.
-func (b *budget) indebted() bool {
+// indebted reports whether a slow check of a program was still unpaid at the last call of admit.
+func (b *budget) indebted(p *Program) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.debt > 0
+	return b.debts[p] > 0
 }
 
 func (b *budget) balance(refused bool) *time.Duration {
@@ -85,9 +86,7 @@ func (b *budget) accrue() {
 	b.last = now
 	earned := time.Duration(float64(elapsed) * b.share)
 	limit := time.Duration(float64(burst) * b.share)
-	repaid := min(b.debt, earned/2)
-	b.debt -= repaid
-	earned -= repaid
+	earned -= b.repay(earned / 2)
 	forRefusals := earned / 5 * 4
 	b.refusals += forRefusals
 	b.valid += earned - forRefusals
@@ -97,6 +96,20 @@ func (b *budget) accrue() {
 	}
 	if surplus := b.valid - limit; surplus > 0 {
 		b.valid -= surplus
-		b.debt -= min(b.debt, surplus)
+		b.repay(surplus)
 	}
+}
+
+// repay offers each debt an equal part of the available time, and returns how much they took. The caller holds mu.
+func (b *budget) repay(available time.Duration) (repaid time.Duration) {
+	part := available / time.Duration(max(len(b.debts), 1))
+	for p, debt := range b.debts {
+		repaid += min(debt, part)
+		if debt > part {
+			b.debts[p] = debt - part
+		} else {
+			delete(b.debts, p)
+		}
+	}
+	return repaid
 }

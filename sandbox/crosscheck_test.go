@@ -17,9 +17,9 @@ type faulty struct {
 	calls  int
 }
 
-func (f *faulty) execute(input []byte, fuelLimit uint64) (Result, error) {
+func (f *faulty) execute(ctx context.Context, input []byte, fuelLimit uint64) (Result, error) {
 	f.calls++
-	r, err := f.executor.execute(input, fuelLimit)
+	r, err := f.executor.execute(ctx, input, fuelLimit)
 	return f.change(r), err
 }
 
@@ -103,8 +103,8 @@ func TestCrossCheckNever(t *testing.T) {
 // broken is an engine that fails, which must never look like a result.
 type broken struct{ executor }
 
-func (broken) execute([]byte, uint64) (Result, error) { return Result{}, ErrEngine }
-func (broken) close(context.Context) error            { return nil }
+func (broken) execute(context.Context, []byte, uint64) (Result, error) { return Result{}, ErrEngine }
+func (broken) close(context.Context) error                             { return nil }
 
 func TestCrossCheckEngineFailureIsNoResult(t *testing.T) {
 	e := newEngine(t, Config{CrossCheck: CrossCheckAlways})

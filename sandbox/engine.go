@@ -12,7 +12,7 @@ import (
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
 
-	"github.com/lacre-metrology/lacre/sandbox/fuel"
+	"github.com/lacre-metrology/lacre/sandbox/internal/metering"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
 )
 
@@ -22,7 +22,7 @@ const CrossCheckShare = 0.05
 // Config tunes an Engine. The zero value is usable.
 type Config struct {
 	// MaxInstances bounds the concurrent calls of one Program, and with it
-	// memory: at most 2 x MaxInstances x 4 MiB per Program. Default GOMAXPROCS.
+	// memory: at most 3 x MaxInstances x 4 MiB per Program. Default GOMAXPROCS.
 	MaxInstances int
 	// InterpreterOnly disables the compiler. The compiler is always disabled on architectures other than amd64.
 	InterpreterOnly bool
@@ -112,6 +112,13 @@ func NewEngine(ctx context.Context, config Config) (*Engine, error) {
 	if runtime.GOARCH == "amd64" && !config.InterpreterOnly {
 		e.compiler = newCompiler(ctx)
 	}
+	err := provideRefuel(ctx, e.interpreter)
+	if err == nil && e.compiler != nil {
+		err = provideRefuel(ctx, e.compiler)
+	}
+	if err != nil {
+		return nil, errors.Join(err, e.Close(ctx))
+	}
 	return e, nil
 }
 
@@ -127,8 +134,8 @@ func newCompiler(ctx context.Context) (r wazero.Runtime) {
 }
 
 // runtimeConfig applies the settings shared by both engines. WithCloseOnContextDone stays off, because it makes
-// calls ten times slower and fuel already bounds them. There is no compilation cache, because code on disk would be
-// an unapproved input.
+// calls ten times slower than stopping between slices of fuel. There is no compilation cache, because code on disk
+// would be an unapproved input.
 func runtimeConfig(c wazero.RuntimeConfig) wazero.RuntimeConfig {
 	return c.WithCoreFeatures(api.CoreFeaturesV1).
 		WithMemoryLimitPages(profile.MaxMemoryPages).
@@ -148,14 +155,15 @@ func (e *Engine) Load(ctx context.Context, module []byte) (*Program, error) {
 	if err != nil {
 		return nil, err
 	}
-	instrumented := fuel.Instrument(checked)
-	authority, err := newPool(ctx, e.interpreter, checked, instrumented, e.config.MaxInstances)
+	sliced := metering.Sliced(checked)
+	authority, err := newPool(ctx, e.interpreter, checked, sliced, interpretedSlice, e.config.MaxInstances)
 	if err != nil {
 		return nil, err
 	}
-	p := &Program{engine: e, module: checked, authority: authority}
+	p := &Program{engine: e, module: checked, authority: authority, background: newBackgroundChecks()}
 	if e.compiler != nil {
-		if compiled, err := newPool(ctx, e.compiler, checked, instrumented, e.config.MaxInstances); err == nil {
+		standalone := metering.Standalone(checked)
+		if compiled, err := newPool(ctx, e.compiler, checked, standalone, MaxFuel, e.config.MaxInstances); err == nil {
 			p.compiled = compiled
 		}
 	}
@@ -191,7 +199,7 @@ func (e *Engine) flag(digest [32]byte) *atomic.Bool {
 	return e.distrusted[digest]
 }
 
-// Close closes every program, waiting for calls in flight, and both engines.
+// Close closes every program, as Program.Close does, and both engines.
 func (e *Engine) Close(ctx context.Context) error {
 	e.mu.Lock()
 	e.closed = true

@@ -23,12 +23,12 @@ func compareEngines(t *testing.T, e *Engine, module, input []byte) Outcome {
 	t.Helper()
 	p := load(t, e, module)
 	defer p.Close(context.Background())
-	want, err := p.authority.execute(input, generatedFuel)
+	want, err := p.authority.execute(t.Context(), input, generatedFuel)
 	if err != nil {
 		t.Fatal(err)
 	}
 	same := func(name string, x executor, fuelLimit uint64, want Result) {
-		if got, err := x.execute(input, fuelLimit); err != nil || !got.Equal(want) {
+		if got, err := x.execute(t.Context(), input, fuelLimit); err != nil || !got.Equal(want) {
 			t.Fatalf("%s with fuel %d: %v, %v; want %v", name, fuelLimit, got, err, want)
 		}
 	}
@@ -131,16 +131,16 @@ func TestFuelIsExact(t *testing.T) {
 	for name, x := range executors(p) {
 		for _, n := range []int{1, 2, 1000} {
 			want := uint64(8 + 1 + 6 + 2*4 + 7*n)
-			got, err := x.execute(make([]byte, n), want)
+			got, err := x.execute(t.Context(), make([]byte, n), want)
 			if err != nil || got.Outcome != Completed || got.FuelUsed != want {
 				t.Errorf("%s: %d iterations: %v, %v, want fuel %d", name, n, got, err, want)
 			}
-			got, err = x.execute(make([]byte, n), want-1)
+			got, err = x.execute(t.Context(), make([]byte, n), want-1)
 			if err != nil || got.Outcome != OutOfFuel || got.FuelUsed != want-1 {
 				t.Errorf("%s: %d iterations with too little fuel: %v, %v", name, n, got, err)
 			}
 		}
-		if got, err := x.execute([]byte{0}, 0); err != nil || got.Outcome != OutOfFuel || got.FuelUsed != 0 {
+		if got, err := x.execute(t.Context(), []byte{0}, 0); err != nil || got.Outcome != OutOfFuel || got.FuelUsed != 0 {
 			t.Errorf("%s: no fuel: %v, %v", name, got, err)
 		}
 	}
@@ -173,7 +173,7 @@ func TestFuelOfExits(t *testing.T) {
 		want := 3*(8+c.fuel) + (8 + 2*8 + 1) + (8 + 1 + 2*8 + 6 + 2*4)
 		for name, x := range executors(p) {
 			for limit, outcome := range map[uint64]Outcome{want: Completed, want - 1: OutOfFuel} {
-				if got, err := x.execute(nil, limit); err != nil || got.Outcome != outcome || got.FuelUsed != limit {
+				if got, err := x.execute(t.Context(), nil, limit); err != nil || got.Outcome != outcome || got.FuelUsed != limit {
 					t.Errorf("%s, %s, limit %d: %v, %v, want %s", exit, name, limit, got, err, outcome)
 				}
 			}

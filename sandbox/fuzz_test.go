@@ -90,12 +90,12 @@ func FuzzCallSequences(f *testing.F) {
 		for i := range calls {
 			c := &calls[i]
 			var err error
-			if c.want, err = p.authority.execute(c.input, c.fuel); err != nil {
+			if c.want, err = p.authority.execute(t.Context(), c.input, c.fuel); err != nil {
 				t.Fatal(err)
 			}
 			for name, x := range executors(p) {
 				for range 2 {
-					if got, err := x.execute(c.input, c.fuel); err != nil || !got.Equal(c.want) {
+					if got, err := x.execute(t.Context(), c.input, c.fuel); err != nil || !got.Equal(c.want) {
 						t.Fatalf("call %d, %s: %v, %v; want %v", i, name, got, err, c.want)
 					}
 				}
@@ -105,7 +105,7 @@ func FuzzCallSequences(f *testing.F) {
 		for i, c := range calls { // none of the calls after it, nor before it, made a difference
 			fresh := load(t, e, module)
 			for name, x := range executors(fresh) {
-				if got, err := x.execute(c.input, c.fuel); err != nil || !got.Equal(c.want) {
+				if got, err := x.execute(t.Context(), c.input, c.fuel); err != nil || !got.Equal(c.want) {
 					t.Fatalf("call %d alone, %s: %v, %v; want %v", i, name, got, err, c.want)
 				}
 			}

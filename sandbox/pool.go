@@ -4,13 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
+	"slices"
+	"strings"
 	"sync"
 
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
-	"github.com/tetratelabs/wazero/sys"
 
-	"github.com/lacre-metrology/lacre/sandbox/fuel"
+	"github.com/lacre-metrology/lacre/sandbox/internal/metering"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
 )
 
@@ -20,9 +22,11 @@ type pool struct {
 	runtime  wazero.Runtime
 	compiled wazero.CompiledModule
 	module   *profile.Module
-	state    []fuel.State
+	state    []metering.State
 	image    []byte        // memory after instantiation, up to the last data byte
+	slice    int64         // the fuel that a call gets at a time; MaxFuel for the standalone form
 	slots    chan struct{} // one token for each running call
+	maxIdle  int           // further instances are discarded, so that a burst of calls does not keep its memory
 
 	mu   sync.Mutex
 	idle []*instance // a stack, so that the most recently used instance is reused first; guarded by mu
@@ -30,41 +34,55 @@ type pool struct {
 
 // newPool compiles an instrumented module. It recovers from a compiler panic on unexpected input, which must not
 // crash the node.
-func newPool(ctx context.Context, r wazero.Runtime, m *profile.Module, in fuel.Instrumented,
+func newPool(ctx context.Context, r wazero.Runtime, m *profile.Module, instrumented []byte, slice int64,
 	bound int) (p *pool, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			p, err = nil, fmt.Errorf("%w: compiling module %x: panic: %v", ErrEngine, m.Digest, cause)
 		}
 	}()
-	compiled, err := r.CompileModule(ctx, in.Binary)
+	compiled, err := r.CompileModule(ctx, instrumented)
 	if err != nil {
 		return nil, fmt.Errorf("%w: compiling module %x: %w", ErrEngine, m.Digest, err)
 	}
 	return &pool{
-		runtime: r, compiled: compiled, module: m, state: in.State,
-		image: m.InitialData(), slots: make(chan struct{}, bound),
+		runtime: r, compiled: compiled, module: m, state: metering.States(m), image: m.InitialData(),
+		slice: slice, slots: make(chan struct{}, bound), maxIdle: runtime.GOMAXPROCS(0),
 	}, nil
 }
 
-func (p *pool) execute(input []byte, fuelLimit uint64) (Result, error) {
-	p.slots <- struct{}{}
+func (p *pool) execute(ctx context.Context, input []byte, fuelLimit uint64) (Result, error) {
+	select {
+	case p.slots <- struct{}{}:
+	case <-ctx.Done():
+		return Result{}, ctx.Err()
+	}
 	defer func() { <-p.slots }()
+
 	in, err := p.take()
 	if err != nil {
 		return Result{}, err
 	}
-	result, reusable, err := in.call(p.module, input, fuelLimit)
-	if !reusable {
-		// Ignore the error. Nothing depends on a discarded instance, and its memory is garbage collected.
-		_ = in.module.Close(context.Background())
-		return result, err
+	result, reusable, err := in.call(ctx, p.module, input, fuelLimit)
+	if reusable {
+		in.restore(p.module, p.image, len(input))
 	}
-	in.restore(p.module, p.image, len(input))
-	p.mu.Lock()
-	p.idle = append(p.idle, in)
-	p.mu.Unlock()
+	if !reusable || !p.keep(in) {
+		// Ignore the error. Nothing depends on a discarded instance, and its memory is garbage collected.
+		_ = in.module.Close(context.WithoutCancel(ctx))
+	}
 	return result, err
+}
+
+// keep adds a pristine instance to the idle ones, and reports whether there was room for it.
+func (p *pool) keep(in *instance) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.idle) >= p.maxIdle {
+		return false
+	}
+	p.idle = append(p.idle, in)
+	return true
 }
 
 // take returns an idle instance or makes one.
@@ -101,6 +119,7 @@ type instance struct {
 	state     []stateGlobal
 	memory    []byte // the instance's whole memory, not a copy; it never grows
 	stack     [1]uint64
+	slice     int64
 }
 
 type stateGlobal struct {
@@ -115,11 +134,11 @@ func (p *pool) instantiate() (*instance, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: instantiating module %x: %w", ErrEngine, p.module.Digest, err)
 	}
-	in := &instance{module: module, measure: module.ExportedFunction(profile.ExportMeasure)}
+	in := &instance{module: module, measure: module.ExportedFunction(profile.ExportMeasure), slice: p.slice}
 	memory, ok := module.Memory().Read(0, p.module.MemoryBytes)
-	in.fuel, _ = module.ExportedGlobal(fuel.ExportFuel).(api.MutableGlobal)
-	in.highWater, _ = module.ExportedGlobal(fuel.ExportHighWater).(api.MutableGlobal)
-	in.top, _ = module.ExportedGlobal(fuel.ExportTop).(api.MutableGlobal)
+	in.fuel, _ = module.ExportedGlobal(metering.ExportFuel).(api.MutableGlobal)
+	in.highWater, _ = module.ExportedGlobal(metering.ExportHighWater).(api.MutableGlobal)
+	in.top, _ = module.ExportedGlobal(metering.ExportTop).(api.MutableGlobal)
 	for _, s := range p.state {
 		global, _ := module.ExportedGlobal(s.Export).(api.MutableGlobal)
 		in.state = append(in.state, stateGlobal{global, s.Init})
@@ -133,29 +152,51 @@ func (p *pool) instantiate() (*instance, error) {
 	return in, nil
 }
 
-// call runs the module's measure function. The second result is false after a trap, because the engine's internal
-// state can no longer be trusted.
-func (in *instance) call(m *profile.Module, input []byte, fuelLimit uint64) (result Result, reusable bool, err error) {
+// call runs the module's measure function. The second result is false unless that function returned, because the
+// engine's internal state can then no longer be trusted.
+func (in *instance) call(ctx context.Context, m *profile.Module, input []byte,
+	fuelLimit uint64) (result Result, reusable bool, err error) {
+	first := min(int64(fuelLimit), in.slice)
+	fuel := &tank{slice: in.slice, reserve: int64(fuelLimit) - first}
 	copy(in.memory[m.InputPtr:m.InputPtr+m.InputCap], input)
-	in.fuel.Set(fuelLimit)
+	in.fuel.Set(uint64(first))
 	in.highWater.Set(uint64(m.InputPtr))
 	in.top.Set(uint64(m.InputPtr + m.InputCap))
 	in.stack[0] = uint64(len(input))
-	err = in.measure.CallWithStack(context.Background(), in.stack[:])
-	left := int64(in.fuel.Get())
-	if err != nil {
-		// There are no host functions and no deadline, so every error is a trap, unless the engine was closed
-		// during the call.
-		if exit := (*sys.ExitError)(nil); errors.As(err, &exit) {
-			return Result{}, false, fmt.Errorf("%w: %w", ErrEngine, err)
-		}
-		if left < 0 {
-			return failed(OutOfFuel, fuelLimit), false, nil
-		}
+
+	err = in.measure.CallWithStack(context.WithValue(ctx, tankKey{}, fuel), in.stack[:])
+	counter := int64(in.fuel.Get())
+	switch {
+	case errors.Is(fuel.stopped, errOutOfFuel):
+		return failed(OutOfFuel, fuelLimit), false, nil
+	case fuel.stopped != nil:
+		return Result{}, false, fuel.stopped
+	case err == nil:
+		output := in.memory[m.OutputPtr : m.OutputPtr+m.OutputCap]
+		return judge(output, uint32(in.stack[0]), fuelLimit, uint64(counter+fuel.reserve)), true, nil
+	case !isTrap(err):
+		return Result{}, false, fmt.Errorf("%w: running module %x: %w", ErrEngine, m.Digest, err)
+	case counter < 0: // the standalone form traps when its fuel runs out
+		return failed(OutOfFuel, fuelLimit), false, nil
+	default:
 		return failed(Trapped, fuelLimit), false, nil
 	}
-	output := in.memory[m.OutputPtr : m.OutputPtr+m.OutputCap]
-	return judge(output, uint32(in.stack[0]), fuelLimit, uint64(left)), true, nil
+}
+
+// traps lists every trap that an instruction of the profile can cause, as wazero words it. A stack overflow is not
+// among them, because the profile bounds the depth of calls.
+var traps = []string{
+	"wasm error: unreachable",
+	"wasm error: integer divide by zero",
+	"wasm error: integer overflow",
+	"wasm error: out of bounds memory access",
+}
+
+// isTrap reports whether a call's error is a trap of the module, and not a failure of the engine. It compares text,
+// because wazero does not export these errors.
+func isTrap(err error) bool {
+	firstLine, _, _ := strings.Cut(err.Error(), "\n")
+	return slices.Contains(traps, firstLine)
 }
 
 // restore resets the instance to its state after instantiation. It restores memory up to the highest byte of the

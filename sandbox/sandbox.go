@@ -14,7 +14,10 @@
 //     interpreter's result is returned, unless the check outlasts Config.CrossCheckWait.
 //   - Every call gets a pristine instance, whose memory and mutable globals are as after instantiation. An instance
 //     that trapped is never reused.
-//   - An infrastructure failure is an error, never a result: an endorser that cannot compute abstains.
+//   - An infrastructure failure or a stopped call is an error, never a result or a divergence: an endorser that
+//     cannot compute abstains.
+//   - A call returns to Go after each slice of fuel, so it delays neither other goroutines nor a garbage collection
+//     for longer than that.
 package sandbox
 
 import (
@@ -37,7 +40,7 @@ var (
 	ErrClosed = errors.New("sandbox: closed")
 	// ErrFuelLimit is returned by Run for a fuel limit above MaxFuel.
 	ErrFuelLimit = errors.New("sandbox: fuel limit out of range")
-	// ErrEngine is returned when the engine fails to compile or instantiate a
+	// ErrEngine is returned when the engine fails to compile, instantiate or run a
 	// module that the profile accepts.
 	ErrEngine = errors.New("sandbox: engine failure")
 )

@@ -40,11 +40,12 @@ func load(t testing.TB, e *Engine, module []byte) *Program {
 	return p
 }
 
-// executors returns the engines of p by name: both on amd64.
+// executors returns the engines of p by name. On amd64, they include both forms of compiled code.
 func executors(p *Program) map[string]executor {
 	all := map[string]executor{"interpreter": p.authority}
 	if p.compiled != nil {
 		all["compiler"] = p.compiled
+		all["sliced compiler"] = p.slicedForm(context.Background())
 	}
 	return all
 }
@@ -142,7 +143,7 @@ func TestRunDeepestCalls(t *testing.T) {
 	m.Functions[w.Measure].Body = w.Cat(w.Call(next), returns(0, w.I64Const(3)))
 	p := load(t, newEngine(t, Config{}), m.Encode())
 	for name, x := range executors(p) {
-		got, err := x.execute(nil, plenty)
+		got, err := x.execute(t.Context(), nil, plenty)
 		if err != nil || !bytes.Equal(got.Output, output(0, 3)) {
 			t.Errorf("%s: %v, %v", name, got, err)
 		}
@@ -184,7 +185,7 @@ func TestRunRestoresState(t *testing.T) {
 	want := output(0, -3+1<<40+7)
 	for name, x := range executors(p) {
 		for call := range 3 {
-			got, err := x.execute(nil, plenty)
+			got, err := x.execute(t.Context(), nil, plenty)
 			if err != nil || !bytes.Equal(got.Output, want) {
 				t.Errorf("%s call %d: %v, %v, want %x", name, call, got, err, want)
 			}
@@ -207,7 +208,7 @@ func TestRunRestoresAroundTheInputsEnd(t *testing.T) {
 			p := load(t, newEngine(t, Config{MaxInstances: 1, CrossCheck: CrossCheckNever}), module)
 			for name, x := range executors(p) {
 				for call := range 2 {
-					if got, err := x.execute([]byte{1}, plenty); err != nil || !bytes.Equal(got.Output, output(0, 0)) {
+					if got, err := x.execute(t.Context(), []byte{1}, plenty); err != nil || !bytes.Equal(got.Output, output(0, 0)) {
 						t.Errorf("%s call %d at %d: %v, %v, want 0", name, call, at, got, err)
 					}
 				}
@@ -238,7 +239,7 @@ func TestMarksAreExact(t *testing.T) {
 				w.I32Const(int32(first)), w.I64Const(-1), w.Store(0x37, 0, 0),
 				w.I32Const(int32(second)), w.I64Const(-1), w.Store(0x37, 0, 0), returns(0, w.I64Const(1))).Encode())
 			for name, x := range executors(p) {
-				if _, err := x.execute(nil, plenty); err != nil {
+				if _, err := x.execute(t.Context(), nil, plenty); err != nil {
 					t.Fatal(err)
 				}
 				in := x.(*pool).idle[0]
@@ -257,7 +258,7 @@ func TestRunRestoresInput(t *testing.T) {
 	p := load(t, newEngine(t, Config{MaxInstances: 1}), module)
 	for name, x := range executors(p) {
 		for i, input := range [][]byte{bytes.Repeat([]byte{1}, 100), {1, 2}} {
-			got, err := x.execute(input, plenty)
+			got, err := x.execute(t.Context(), input, plenty)
 			want := []int64{0x0101010101010101, 0}[i]
 			if err != nil || !bytes.Equal(got.Output, output(0, want)) {
 				t.Errorf("%s: %v, %v, want value %x", name, got, err, want)
@@ -293,10 +294,10 @@ func TestRunDiscardsAfterTrap(t *testing.T) {
 	p := load(t, newEngine(t, Config{MaxInstances: 1}), module)
 	for name, x := range executors(p) {
 		pool := x.(*pool)
-		if _, err := pool.execute(nil, plenty); err != nil || len(pool.idle) != 1 {
+		if _, err := pool.execute(t.Context(), nil, plenty); err != nil || len(pool.idle) != 1 {
 			t.Fatalf("%s: %v, %d idle", name, err, len(pool.idle))
 		}
-		got, err := pool.execute([]byte{1}, plenty)
+		got, err := pool.execute(t.Context(), []byte{1}, plenty)
 		if err != nil || got.Outcome != Trapped || len(pool.idle) != 0 {
 			t.Errorf("%s: %v, %v, %d idle instances after a trap, want none", name, got, err, len(pool.idle))
 		}

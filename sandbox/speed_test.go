@@ -60,7 +60,7 @@ func TestSpeedModule(t *testing.T) {
 	codes := make(map[uint32]int)
 	var mostFuel uint64
 	for i, input := range speedInputs(t, rand.New(rand.NewPCG(seed, 0))) {
-		want, err := p.authority.execute(input, speedFuel)
+		want, err := p.authority.execute(t.Context(), input, speedFuel)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -70,7 +70,7 @@ func TestSpeedModule(t *testing.T) {
 		for name, x := range executors(p) {
 			for limit, result := range map[uint64]Result{want.FuelUsed: want, want.FuelUsed - 1: failed(OutOfFuel,
 				want.FuelUsed-1)} {
-				if got, err := x.execute(input, limit); err != nil || !got.Equal(result) {
+				if got, err := x.execute(t.Context(), input, limit); err != nil || !got.Equal(result) {
 					t.Errorf("input %d on the %s with fuel %d: %v, %v, want %v", i, name, limit, got, err, result)
 				}
 			}

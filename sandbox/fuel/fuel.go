@@ -45,36 +45,22 @@
 package fuel
 
 import (
-	"strconv"
-
-	"github.com/lacre-metrology/lacre/sandbox/internal/leb"
+	"github.com/lacre-metrology/lacre/sandbox/internal/metering"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
-)
-
-// Weights of instructions and of a function's entry. Part of lacre/1.
-const (
-	defaultWeight  = 1
-	memoryWeight   = 4
-	divisionWeight = 16
-	tableWeight    = 4
-	callWeight     = 8
 )
 
 // Names of the added exports.
 const (
 	// ExportFuel names the i64 counter. Set it to the limit before a call. After a normal return it holds the
 	// remaining fuel. After a trap it is negative if and only if the fuel ran out.
-	ExportFuel = "lacre.fuel"
+	ExportFuel = metering.ExportFuel
 	// ExportHighWater names the i32 global that records the end address of the highest store, among the stores that
 	// end above input_ptr and within the input region. Set it to input_ptr before a call.
-	ExportHighWater = "lacre.high_water"
+	ExportHighWater = metering.ExportHighWater
 	// ExportTop names the i32 global that records the end address of the highest store that ends above the input
 	// region. Set it to the region's end before a call. Such a store begins at most seven bytes below the region's
 	// end.
-	ExportTop = "lacre.top"
-	// exportGlobal is the prefix of the export name of a mutable global from the original module. The global's index
-	// follows it.
-	exportGlobal = "lacre.global."
+	ExportTop = metering.ExportTop
 )
 
 // State is a mutable global of the original module. The host sets it to Init to reset an instance to its state
@@ -92,121 +78,9 @@ type Instrumented struct {
 
 // Instrument adds fuel to a module.
 func Instrument(m *profile.Module) Instrumented {
-	globals := m.Globals()
-	first := uint64(len(globals))
-	added := addedGlobals{fuel: first, highWater: first + 1, top: first + 2, inputEnd: m.InputPtr + m.InputCap}
-	var out Instrumented
-	exports := exportEntry(nil, ExportFuel, added.fuel)
-	exports = exportEntry(exports, ExportHighWater, added.highWater)
-	exports = exportEntry(exports, ExportTop, added.top)
-	for i, g := range globals {
-		if !g.Mutable {
-			continue
-		}
-		s := State{Export: exportGlobal + strconv.Itoa(i), Init: uint64(g.Init)}
-		if g.Type == profile.I32 {
-			s.Init = uint64(uint32(g.Init))
-		}
-		out.State = append(out.State, s)
-		exports = exportEntry(exports, s.Export, uint64(i))
+	out := Instrumented{Binary: metering.Standalone(m)}
+	for _, s := range metering.States(m) {
+		out.State = append(out.State, State(s))
 	}
-
-	b := []byte("\x00asm\x01\x00\x00\x00")
-	for _, id := range []byte{profile.SectionType, profile.SectionFunction, profile.SectionMemory} {
-		b = section(b, id, m.Section(id))
-	}
-	b = section(b, profile.SectionGlobal, extended(m.Section(profile.SectionGlobal), addedCount, added.entries(m)))
-	b = section(b, profile.SectionExport, extended(m.Section(profile.SectionExport), addedCount+len(out.State), exports))
-	b = section(b, profile.SectionCode, code(m, added))
-	out.Binary = section(b, profile.SectionData, m.Section(profile.SectionData))
 	return out
-}
-
-// addedCount is the number of globals that Instrument appends.
-const addedCount = 3
-
-// addedGlobals holds the indices of the added globals, and the end of the input region.
-type addedGlobals struct {
-	fuel, highWater, top uint64
-	inputEnd             uint32
-}
-
-// origin returns the base address for the high-water marks. While a function runs, the end addresses of stores are
-// kept relative to this address.
-func (a addedGlobals) origin() uint64 { return uint64(a.inputEnd) + 1 }
-
-// entries encodes the added globals: (mut i64) 0, (mut i32) input_ptr, and (mut i32) the end of the input region.
-func (a addedGlobals) entries(m *profile.Module) []byte {
-	b := []byte{byte(profile.I64), 1, byte(profile.OpI64Const), 0, byte(profile.OpEnd)}
-	for _, mark := range []uint32{m.InputPtr, a.inputEnd} {
-		b = leb.AppendSigned(append(b, byte(profile.I32), 1, byte(profile.OpI32Const)), int64(int32(mark)))
-		b = append(b, byte(profile.OpEnd))
-	}
-	return b
-}
-
-func exportEntry(b []byte, name string, global uint64) []byte {
-	const kindGlobal = 3
-	b = leb.AppendUnsigned(b, uint64(len(name)))
-	return leb.AppendUnsigned(append(append(b, name...), kindGlobal), global)
-}
-
-// section appends a section unless its content is empty.
-func section(b []byte, id byte, content []byte) []byte {
-	if len(content) == 0 {
-		return b
-	}
-	return append(leb.AppendUnsigned(append(b, id), uint64(len(content))), content...)
-}
-
-// extended appends n entries to a section that starts with its count. An absent section has count 0.
-func extended(content []byte, n int, entries []byte) []byte {
-	count, skip := uint64(0), 0
-	for ; skip < len(content); skip++ {
-		count |= uint64(content[skip]&0x7f) << (7 * skip)
-		if content[skip]&0x80 == 0 {
-			skip++
-			break
-		}
-	}
-	b := leb.AppendUnsigned(nil, count+uint64(n))
-	return append(append(b, content[skip:]...), entries...)
-}
-
-// weight returns the cost of executing an instruction once.
-func weight(op profile.Opcode) uint64 {
-	switch op.Kind() {
-	case profile.Load, profile.Store:
-		return memoryWeight
-	case profile.Call:
-		return callWeight
-	}
-	switch {
-	case op == profile.OpBrTable:
-		return tableWeight
-	case op.Divides():
-		return divisionWeight
-	}
-	return defaultWeight
-}
-
-// charges returns the weight of each region of a function: first the body, including the cost of entering the
-// function, and then the loops in the order in which they open.
-func charges(m *profile.Module, index int) []uint64 {
-	regions := []uint64{callWeight + uint64(len(m.Functions()[index].Locals))}
-	open := []int{0} // region of each open block, innermost last
-	for in := range m.Instructions(index) {
-		switch in.Op {
-		case profile.OpLoop:
-			open = append(open, len(regions))
-			regions = append(regions, 0)
-		case profile.OpBlock, profile.OpIf:
-			open = append(open, open[len(open)-1])
-		}
-		regions[open[len(open)-1]] += weight(in.Op)
-		if in.Op == profile.OpEnd {
-			open = open[:len(open)-1]
-		}
-	}
-	return regions
 }

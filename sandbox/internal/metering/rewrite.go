@@ -1,4 +1,4 @@
-package fuel
+package metering
 
 import (
 	"github.com/lacre-metrology/lacre/sandbox/internal/leb"
@@ -12,6 +12,7 @@ const (
 	opI32LeU = 0x4d
 	opI32Add = 0x6a
 	opI64LtS = 0x53
+	opI64Add = 0x7c
 	opI64Sub = 0x7d
 )
 
@@ -19,6 +20,7 @@ const (
 type rewriter struct {
 	out     []byte
 	globals addedGlobals
+	sliced  bool // whether the module imports ImportRefuel
 	stores  bool // whether the function has a store
 	// These are the indices of the locals added to the function. Some are temporaries for a store's address, end
 	// address and value. The others hold the high-water marks and the fuel counter while the function runs.
@@ -26,13 +28,13 @@ type rewriter struct {
 }
 
 // code returns the content of the code section, every function instrumented.
-func code(m *profile.Module, globals addedGlobals) []byte {
+func code(m *profile.Module, globals addedGlobals, sliced bool) []byte {
 	functions := m.Functions()
 	section := leb.AppendUnsigned(nil, uint64(len(functions)))
 	for i, f := range functions {
 		locals := uint64(len(f.Locals))
 		w := &rewriter{
-			globals: globals, stores: stores(m, i),
+			globals: globals, sliced: sliced, stores: stores(m, i),
 			address: locals, end: locals + 1, highWater: locals + 2, top: locals + 3, value32: locals + 4,
 			value64: locals + 5, fuel: locals + 6,
 		}
@@ -72,7 +74,7 @@ func (w *rewriter) body(m *profile.Module, index int) {
 	regions := charges(m, index)
 	var open []bool // for each open block, innermost last, whether it is a loop
 	w.index(profile.OpGlobalGet, w.globals.fuel)
-	w.charge(regions[0])
+	w.charge(regions[0], false)
 	w.loadMarks()
 	w.op(byte(profile.OpBlock), byte(m.Functions()[index].Type.Result))
 	loops := 0
@@ -87,7 +89,7 @@ func (w *rewriter) body(m *profile.Module, index int) {
 			w.branchBack(uint64(in.Value))
 			continue
 		}
-		w.op(in.Raw...)
+		w.original(in)
 		switch in.Op {
 		case profile.OpBlock, profile.OpIf:
 			open = append(open, false)
@@ -101,12 +103,21 @@ func (w *rewriter) body(m *profile.Module, index int) {
 			open = append(open, true)
 			loops++
 			w.index(profile.OpLocalGet, w.fuel)
-			w.charge(regions[loops])
+			w.charge(regions[loops], true)
 		}
 	}
 	w.save()
 	w.saveMarks()
 	w.op(byte(profile.OpEnd))
+}
+
+// original writes an instruction of the original module.
+func (w *rewriter) original(in profile.Instruction) {
+	if w.sliced && in.Op == profile.OpCall {
+		w.index(profile.OpCall, uint64(in.Value)+1)
+		return
+	}
+	w.op(in.Raw...)
 }
 
 // branchBack writes a br_if to a loop, whose label has no values:
@@ -127,17 +138,37 @@ func (w *rewriter) save() {
 	w.index(profile.OpGlobalSet, w.globals.fuel)
 }
 
-// charge subtracts cost from the counter on the operand stack. If the result is negative, the code saves it and
-// traps. The counter is never negative before a charge, and a cost is far below 2^62, so the subtraction cannot
-// wrap.
-func (w *rewriter) charge(cost uint64) {
+// charge subtracts cost from the counter on the operand stack. If the result is negative, the standalone form
+// saves it and traps, and the sliced form refuels. The counter is never negative before a charge, and a cost is far
+// below 2^62, so the subtraction cannot wrap.
+func (w *rewriter) charge(cost uint64, inLoop bool) {
 	w.constant(profile.OpI64Const, int64(cost))
 	w.op(opI64Sub)
 	w.index(profile.OpLocalTee, w.fuel)
 	w.constant(profile.OpI64Const, 0)
 	w.op(opI64LtS, byte(profile.OpIf), byte(profile.NoType))
-	w.save()
-	w.op(byte(profile.OpUnreachable), byte(profile.OpEnd))
+	if w.sliced {
+		w.refuel(cost, inLoop)
+	} else {
+		w.save()
+		w.op(byte(profile.OpUnreachable))
+	}
+	w.op(byte(profile.OpEnd))
+}
+
+// refuel writes the call of ImportRefuel. At the head of a loop, the code then refunds the charge and branches back
+// to make it again. Falling through would join two paths in every iteration, which costs up to 8 % in compiled code.
+func (w *rewriter) refuel(cost uint64, inLoop bool) {
+	w.index(profile.OpLocalGet, w.fuel)
+	w.index(profile.OpCall, 0)
+	if !inLoop {
+		w.index(profile.OpLocalSet, w.fuel)
+		return
+	}
+	w.constant(profile.OpI64Const, int64(cost))
+	w.op(opI64Add)
+	w.index(profile.OpLocalSet, w.fuel)
+	w.index(profile.OpBr, 1) // label 0 is the if that charge opened
 }
 
 // track writes code that raises the high-water marks to the end address of the store that follows. The operands are
