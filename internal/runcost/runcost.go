@@ -18,7 +18,7 @@ type Func func(node, meter string, counter uint64) time.Duration
 
 var attached sync.Map // network id -> Func
 
-// Attach applies cost to the batches that the endorsers of a network receive until detach is called.
+// Attach applies cost to the runs that the endorsers of a network start until detach is called.
 func Attach(network [32]byte, cost Func) (detach func()) {
 	attached.Store(network, cost)
 	return func() { attached.Delete(network) }

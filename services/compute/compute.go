@@ -123,8 +123,9 @@ func New(ctx context.Context, c Config, log *slog.Logger) (_ *Service, err error
 	s.events = follower.NewReporter(n.Follower, signing, n.Log)
 	// The sandbox takes its share of GOMAXPROCS, which may include spare threads.
 	repeatCores := cmp.Or(c.RepeatShare, sandbox.CrossCheckShare) * float64(endorse.Cores())
+	scheduler := endorse.NewScheduler(endorse.Cores())
 	s.engine, err = sandbox.NewEngine(ctx, sandbox.Config{
-		MaxInstances: endorse.Cores(), InterpreterOnly: c.InterpreterOnly, OnDivergence: s.diverged,
+		MaxInstances: scheduler.MaxRuns(), InterpreterOnly: c.InterpreterOnly, OnDivergence: s.diverged,
 		CrossCheckShare: repeatCores / float64(runtime.GOMAXPROCS(0)), CrossCheckWait: crossCheckWait,
 	})
 	if err != nil {
@@ -137,7 +138,7 @@ func New(ctx context.Context, c Config, log *slog.Logger) (_ *Service, err error
 		return nil, err
 	}
 	s.endorser = &endorse.Endorser{NetworkID: n.Follower.NetworkID(), NodeID: c.NodeID, Signer: signing,
-		Programs: s.modules, Log: n.Log, Traces: n.Traces, Ran: observe(n.Metrics)}
+		Programs: s.modules, Scheduler: scheduler, Log: n.Log, Traces: n.Traces, Ran: observe(n.Metrics)}
 	n.Metrics.MustRegister(s.gauges())
 	c.Server.MaxMessageBytes = cmp.Or(c.Server.MaxMessageBytes, maxMessageBytes)
 	c.Server.MaxStreams = cmp.Or(c.Server.MaxStreams, maxStreams)
@@ -189,18 +190,16 @@ func (s *Service) Run(ctx context.Context) (err error) {
 	return run.Run(ctx)
 }
 
-// closeEngine closes the sandbox, but waits only for closeWait. A cross-check in the background cannot be interrupted,
-// and may take minutes.
+// closeEngine closes the sandbox. After closeWait, it stops the cross-checks in the background, which may take
+// minutes.
 func (s *Service) closeEngine(ctx context.Context) error {
-	closed := make(chan error, 1)
-	go func() { closed <- s.engine.Close(context.WithoutCancel(ctx)) }()
-	select {
-	case err := <-closed:
-		return err
-	case <-time.After(closeWait):
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeWait)
+	defer cancel()
+	err := s.engine.Close(ctx)
+	if ctx.Err() != nil {
 		s.node.Log.InfoContext(ctx, "stopping while the sandbox still runs a module", "waited", closeWait)
-		return nil
 	}
+	return err
 }
 
 // describeDivergence describes how the engines differ. It omits the results, because events are public and

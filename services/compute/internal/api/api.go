@@ -19,6 +19,7 @@ import (
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/memlimit"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
@@ -27,7 +28,7 @@ import (
 )
 
 const (
-	// maxHeld bounds the bytes of samples that are computed at one time.
+	// maxHeld bounds the bytes of samples that are computed at one time. It shrinks with the memory limit.
 	maxHeld = 64 << 20
 	// overhead is the memory cost of a sample besides its bytes.
 	overhead = 2 << 10
@@ -57,13 +58,15 @@ type Server struct {
 	modules      *modules.Modules
 	log          *slog.Logger
 	budget       *semaphore.Weighted // memory budget, in bytes
+	budgetBytes  int64               // the size of budget
 	approvalWait time.Duration
 }
 
 // New returns a Server.
 func New(ledger Ledger, events Events, endorser *endorse.Endorser, held *modules.Modules, log *slog.Logger) *Server {
+	budgetBytes := int64(memlimit.Cache(maxHeld))
 	return &Server{ledger: ledger, events: events, endorser: endorser, modules: held, log: log,
-		budget: semaphore.NewWeighted(maxHeld), approvalWait: approvalWait}
+		budget: semaphore.NewWeighted(budgetBytes), budgetBytes: budgetBytes, approvalWait: approvalWait}
 }
 
 // Endorse runs the approved module on each sample and signs the batch.
@@ -80,6 +83,7 @@ func (s *Server) Endorse(ctx context.Context, request *computev1.EndorseRequest)
 	for _, sample := range request.GetSamples() {
 		size += int64(len(sample.GetHeader()) + len(sample.GetRawVector()) + overhead)
 	}
+	size = min(size, s.budgetBytes) // a batch that exceeds the budget is computed alone
 	if !s.budget.TryAcquire(size) {
 		return nil, rpcserver.Overloaded("samples to endorse", 100*time.Millisecond)
 	}

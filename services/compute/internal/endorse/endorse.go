@@ -9,6 +9,7 @@
 //     meter's certified registration and later statements. The module is the one whose digest the approval names.
 //   - The ledger checks counters and times. This package keeps no state about samples.
 //   - Every claim is a result that the sandbox produced. If the sandbox produces none, the endorser abstains.
+//   - Only the caller's context and the fuel limit bound the duration of a run.
 package endorse
 
 import (
@@ -26,7 +27,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/core/parallel"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/sample"
@@ -34,6 +34,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
 	"github.com/lacre-metrology/lacre/internal/runcost"
+	"github.com/lacre-metrology/lacre/internal/runhooks"
 	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/platform/tracing"
 	"github.com/lacre-metrology/lacre/sandbox"
@@ -50,13 +51,13 @@ type Endorser struct {
 	NodeID    string
 	Signer    crypto.Signer // the key of the node's registration
 	Programs  Programs
+	Scheduler *Scheduler
 	Log       *slog.Logger
 	Ran       func(Run)       // called for every result, from any goroutine; may be nil
 	Traces    *tracing.Traces // may be nil
 
 	undefined moduleCounter // counts results that their approval does not define
 	batches   atomic.Int32  // batches in progress
-	shares    coreShares
 }
 
 // Run is one run of a module that gave a result within its schema.
@@ -103,13 +104,8 @@ func (e *Endorser) Endorse(ctx context.Context, view state.View, algorithm diges
 	}
 	_, span = e.Traces.Below(ctx, "endorse.sandbox", count)
 	began := time.Now()
-	slots := e.shares.slots(algorithm, Cores(), began)
-	cost := runcost.Of(e.NetworkID)
-	each(ctx, jobs, slots, func(j *job) {
-		if cost != nil && j.err == nil {
-			j.err = sleep.For(ctx, cost(e.NodeID, j.sample.MeterID, j.sample.Counter))
-		}
-		j.err = e.compute(ctx, program, terms, j)
+	e.Scheduler.each(ctx, len(jobs), func(w *worker, i int) {
+		jobs[i].err = e.compute(ctx, w, program, terms, &jobs[i])
 	})
 	span.End(ctx.Err())
 	if err := ctx.Err(); err != nil {
@@ -117,7 +113,7 @@ func (e *Endorser) Endorse(ctx context.Context, view state.View, algorithm diges
 	}
 	response := &computev1.EndorseResponse{
 		NodeId: e.NodeID, Outcomes: make([]*computev1.SampleOutcome, len(jobs)),
-		ComputingNano: uint64(time.Since(began)), Workers: uint32(cap(slots)),
+		ComputingNano: uint64(time.Since(began)), Workers: uint32(e.Scheduler.cores),
 	}
 	var hashes []digest.Digest
 	for i := range jobs {
@@ -255,7 +251,8 @@ func admit(view state.View, algorithm digest.Digest, j *job) error {
 var inputs = sync.Pool{New: func() any { return new([]byte) }}
 
 // compute runs the module on one sample. The claim names the module that ran.
-func (e *Endorser) compute(ctx context.Context, program *sandbox.Program, terms *approval.Approval, j *job) error {
+func (e *Endorser) compute(ctx context.Context, w *worker, program *sandbox.Program, terms *approval.Approval,
+	j *job) error {
 	if j.err != nil {
 		return j.err
 	}
@@ -267,7 +264,10 @@ func (e *Endorser) compute(ctx context.Context, program *sandbox.Program, terms 
 	}
 	*buffer = input
 	algorithm := digest.Digest(program.Module().Digest)
-	result, err := program.Run(input, terms.FuelLimit)
+	result, err := e.run(ctx, w, program, j.sample, input, terms.FuelLimit)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
 	if err != nil {
 		e.Log.ErrorContext(ctx, "abstained: the sandbox gave no result", "algorithm", algorithm, "sample",
 			j.sample.Digest, "error", err)
@@ -301,17 +301,47 @@ func (e *Endorser) compute(ctx context.Context, program *sandbox.Program, terms 
 	return err
 }
 
-// each calls the given function for each job, in parallel, until ctx ends. Each call holds one of the slots, so
-// concurrent batches take turns.
-func each(ctx context.Context, jobs []job, slots chan struct{}, work func(*job)) {
-	parallel.Each(len(jobs), cap(slots), func(i int) {
-		if ctx.Err() != nil {
-			return
+// run runs the module on a sample's input, and takes turns with other runs.
+func (e *Endorser) run(ctx context.Context, w *worker, program *sandbox.Program, s *sample.Sample, input []byte,
+	fuelLimit uint64) (result sandbox.Result, err error) {
+	var simulated time.Duration
+	if cost := runcost.Of(e.NetworkID); cost != nil {
+		simulated = cost(e.NodeID, s.MeterID, s.Counter)
+	}
+	module := program.Module()
+	diverged := func(late bool) { e.logDivergence(ctx, module.Digest, s, late) }
+	err = w.run(ctx, int64(module.MemoryBytes), func(pause func() error) error {
+		err := simulate(ctx, simulated, pause)
+		if err != nil {
+			return err
 		}
-		slots <- struct{}{}
-		defer func() { <-slots }()
-		if ctx.Err() == nil {
-			work(&jobs[i])
-		}
+		hooked := runhooks.With(ctx, runhooks.Hooks{Pause: pause, Diverged: diverged})
+		result, err = program.RunContext(hooked, input, fuelLimit)
+		return err
 	})
+	return result, err
+}
+
+// simulate spends the duration that a test gave a run, in slices as a real run does.
+func simulate(ctx context.Context, duration time.Duration, pause func() error) error {
+	for left := duration; left > 0; left -= quantum {
+		if err := pause(); err != nil {
+			return err
+		}
+		if err := sleep.For(ctx, min(left, quantum)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// logDivergence names a sample on which the engines disagreed. Only the log may name it, because events are public.
+func (e *Endorser) logDivergence(ctx context.Context, algorithm digest.Digest, s *sample.Sample, late bool) {
+	log := e.Log.With("algorithm", algorithm, "meter", s.MeterID, "counter", s.Counter, "sample", s.Digest)
+	if late {
+		log.ErrorContext(ctx, "the engines differ on a sample, and the compiler's result may have been signed",
+			"remedy", "audit the module: see \"The engines disagree\" in docs/operate/incidents.md")
+		return
+	}
+	log.WarnContext(ctx, "the engines differ on a sample; the interpreter's result was used")
 }

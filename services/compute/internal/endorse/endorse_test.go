@@ -9,9 +9,9 @@ import (
 func TestEachRunsEveryJobOnce(t *testing.T) {
 	jobs := make([]job, 1000)
 	var runs atomic.Int64
-	each(t.Context(), jobs, make(chan struct{}, 4), func(j *job) {
+	NewScheduler(4).each(t.Context(), len(jobs), func(_ *worker, i int) {
 		runs.Add(1)
-		j.raw = append(j.raw, 1)
+		jobs[i].raw = append(jobs[i].raw, 1)
 	})
 	for i := range jobs {
 		if len(jobs[i].raw) != 1 {
@@ -28,7 +28,7 @@ func TestEachStopsWithItsCaller(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	jobs := make([]job, 1000)
 	var runs atomic.Int64
-	each(ctx, jobs, make(chan struct{}, 4), func(*job) {
+	NewScheduler(4).each(ctx, len(jobs), func(*worker, int) {
 		runs.Add(1)
 		cancel()
 	})
