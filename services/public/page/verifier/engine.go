@@ -40,7 +40,10 @@ func (engine) Run(module, input []byte, limit uint64) (result []byte, used uint6
 	exports.Get(fuel.ExportHighWater).Set("value", m.InputPtr)
 	exports.Get(fuel.ExportTop).Set("value", m.InputPtr+m.InputCap)
 
-	length, trapped := measure(exports, len(input))
+	length, trapped, err := measure(exports, len(input))
+	if err != nil {
+		return nil, 0, err
+	}
 	// Go cannot call methods on a BigInt, but can pass it to a JavaScript function.
 	left, err := strconv.ParseInt(js.Global().Call("String", counter.Get("value")).String(), 10, 64)
 	if err != nil {
@@ -59,15 +62,26 @@ func (engine) Run(module, input []byte, limit uint64) (result []byte, used uint6
 
 // instantiate returns a module's exports. The module has been checked, so any error is the engine's.
 func instantiate(binary []byte) (exports js.Value, err error) {
-	defer caught(func(thrown js.Error) { err = fmt.Errorf("this browser's engine: %w", thrown) })
+	defer caught(func(thrown js.Error) { err = engineError(thrown) })
 	api := js.Global().Get("WebAssembly")
 	return api.Get("Instance").New(api.Get("Module").New(bridge.ToJS(binary))).Get("exports"), nil
 }
 
-// measure calls the module. The engine throws an exception on a trap.
-func measure(exports js.Value, inputBytes int) (length uint32, trapped bool) {
-	defer caught(func(js.Error) { trapped = true })
-	return uint32(exports.Call("measure", inputBytes).Int()), false
+// measure calls the module. The engine throws a WebAssembly.RuntimeError on a trap. Any other exception, such as a
+// stack overflow, is a failure of the engine and says nothing about the module.
+func measure(exports js.Value, inputBytes int) (length uint32, trapped bool, err error) {
+	defer caught(func(thrown js.Error) {
+		trapped = thrown.InstanceOf(js.Global().Get("WebAssembly").Get("RuntimeError"))
+		if !trapped {
+			err = engineError(thrown)
+		}
+	})
+	return uint32(exports.Call("measure", inputBytes).Int()), false, nil
+}
+
+// engineError describes an exception. It avoids js.Error.Error, which panics if the thrown value is not an object.
+func engineError(thrown js.Error) error {
+	return fmt.Errorf("this browser's engine: %s", js.Global().Call("String", thrown.Value).String())
 }
 
 // caught recovers a JavaScript exception and passes it to the callback. It must be deferred.
