@@ -3,10 +3,16 @@ package sandbox
 import (
 	"bytes"
 	"context"
+	"errors"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/lacre-metrology/lacre/internal/runhooks"
+	"github.com/lacre-metrology/lacre/internal/sleep"
+	w "github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )
 
 const checkWait = 100 * time.Millisecond
@@ -105,5 +111,121 @@ func TestSlowCrossChecksKeepToTheBudgetAndLeaveHalfOfIt(t *testing.T) {
 				onLight, allowed)
 		}
 		<-time.After(heavyCheck) // the last check ends
+	})
+}
+
+// checkedWithin calls a program once a second, and reports whether one of the calls was repeated on the interpreter.
+func checkedWithin(t *testing.T, p *Program, input []byte, seconds int) bool {
+	t.Helper()
+	before := p.Stats().CrossChecks
+	for range seconds {
+		if _, err := p.Run(input, plenty); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(time.Second)
+	}
+	return p.Stats().CrossChecks > before
+}
+
+func TestASlowCheckDelaysOnlyItsOwnModule(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newEngine(t, Config{CrossCheckWait: checkWait})
+		e.budget = newBudget(0.1, time.Now)
+		heavy, heavyInterpreter := loadSlow(t, e, time.Minute, unchanged)
+		if !checkedWithin(t, heavy, nil, 61) {
+			t.Fatal("the slow check did not end")
+		}
+
+		light, _ := loadSlow(t, e, time.Millisecond, unchanged)
+		if !checkedWithin(t, light, nil, 1) {
+			t.Error("a light module's first call was not checked")
+		}
+		// A small debt is not queued behind the large one.
+		medium, _ := loadSlow(t, e, 2*checkWait, unchanged)
+		for i := range 3 {
+			if !checkedWithin(t, medium, nil, 10) {
+				t.Errorf("check %d of a module with checks of %v is late", i, 2*checkWait)
+			}
+		}
+		checkedWithin(t, heavy, nil, 60)
+		if calls := heavyInterpreter.calls.Load(); calls != 1 {
+			t.Errorf("the heavy module was checked %d times before its debt was paid", calls)
+		}
+	})
+}
+
+// metered is an engine that takes a simulated millisecond for each 100 fuel.
+type metered struct{ executor }
+
+func (m metered) execute(ctx context.Context, input []byte, fuelLimit uint64) (Result, error) {
+	result, err := m.executor.execute(ctx, input, fuelLimit)
+	if err != nil {
+		return Result{}, err
+	}
+	return result, sleep.For(ctx, time.Duration(result.FuelUsed)*time.Millisecond/100)
+}
+
+func TestACostlySampleLeavesItsModulesCheapCallsChecked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newEngine(t, Config{CrossCheckWait: checkWait})
+		e.budget = newBudget(0.1, time.Now)
+		p := load(t, e, countDown(returns(0, w.I64Const(7))))
+		withFault(p, unchanged)
+		p.authority = metered{p.authority}
+		cheap := iterations(1)
+		costly := iterations(40_000) // its check takes about 10 s
+		checkedWithin(t, p, cheap, 1)
+		checkedWithin(t, p, costly, 1)
+		for second := range 20 { // during the slow check, and while it is repaid
+			if !checkedWithin(t, p, cheap, 1) {
+				t.Fatalf("no cheap call was checked in second %d", second)
+			}
+		}
+		if !e.budget.indebted(p) {
+			t.Error("the costly call was not checked")
+		}
+	})
+}
+
+func TestADivergenceIsReportedToItsOwnCall(t *testing.T) {
+	cases := map[string]struct {
+		config Config
+		takes  time.Duration
+		change func(Result) Result
+		want   []bool // the argument of each call of the hook
+	}{
+		"awaited":   {Config{CrossCheck: CrossCheckAlways}, time.Minute, moreFuel, []bool{false}},
+		"quick":     {Config{CrossCheckWait: checkWait}, checkWait / 2, moreFuel, []bool{false}},
+		"late":      {Config{CrossCheckWait: checkWait}, time.Minute, moreFuel, []bool{true}},
+		"agreement": {Config{CrossCheckWait: checkWait}, time.Minute, unchanged, nil},
+	}
+	for name, c := range cases {
+		synctest.Test(t, func(t *testing.T) {
+			p, _ := loadSlow(t, newEngine(t, c.config), c.takes, c.change)
+			var got []bool
+			ctx, cancel := context.WithCancel(t.Context())
+			ctx = runhooks.With(ctx, runhooks.Hooks{Diverged: func(late bool) { got = append(got, late) }})
+			_, err := p.RunContext(ctx, nil, plenty)
+			cancel() // the check outlives the call's context
+			if err := errors.Join(err, p.Close(t.Context())); err != nil || !slices.Equal(got, c.want) {
+				t.Errorf("%s: reported %v, %v, want %v", name, got, err, c.want)
+			}
+		})
+	}
+}
+
+func TestCloseStopsASlowCheckWhenItsContextEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := load(t, newEngine(t, Config{CrossCheckWait: checkWait}), countDown(returns(0, w.I64Const(7))))
+		withFault(p, moreFuel)
+		p.authority = metered{p.authority}
+		if _, err := p.Run(iterations(40_000), plenty); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := p.Close(ctx); err != nil || p.Stats() != (Stats{Calls: 1}) {
+			t.Errorf("%v, %+v; want neither a check nor a divergence", err, p.Stats())
+		}
 	})
 }

@@ -71,6 +71,11 @@ func checkCalls(t *testing.T, module *instrument.Module, program *Program, calls
 			t.Errorf("%s: got %x with fuel %d, want %x with fuel %d", call.Name, got.Output, got.FuelUsed, call.Result,
 				call.FuelUsed)
 		}
+		for name, x := range executors(program) {
+			if other := mustExecute(t, x, call.Input, call.FuelUsed); !other.Equal(got) {
+				t.Errorf("%s: the %s gives %v with the exact fuel, want %v", call.Name, name, other, got)
+			}
+		}
 		if module.Twin == nil {
 			continue
 		}

@@ -170,6 +170,15 @@ func TestLoadAllocationIsBounded(t *testing.T) {
 		if limit := loadLimit(len(module)); allocated > limit {
 			t.Errorf("%s: %d bytes allocated to load a module of %d, want at most %d", name, allocated, len(module), limit)
 		}
+		if p.compiled != nil {
+			runtime.ReadMemStats(&before)
+			p.slicedForm(t.Context())
+			runtime.ReadMemStats(&after)
+			allocated := after.TotalAlloc - before.TotalAlloc
+			if limit := loadLimit(len(module)); allocated > limit {
+				t.Errorf("%s: %d bytes allocated to compile the sliced form, want at most %d", name, allocated, limit)
+			}
+		}
 		if err := p.Close(context.Background()); err != nil {
 			t.Fatal(err)
 		}

@@ -26,7 +26,7 @@ func TestWorkIsBoundedInBytes(t *testing.T) {
 	s := New(unread{}, unread{}, nil, nil, slog.New(slog.DiscardHandler))
 	request := &computev1.EndorseRequest{Algorithm: make([]byte, 32),
 		Samples: []*computev1.SignedSample{{RawVector: make([]byte, 1000)}}}
-	if !s.budget.TryAcquire(maxHeld - overhead - 999) {
+	if !s.budget.TryAcquire(s.budgetBytes - overhead - 999) {
 		t.Fatal("no room at the start")
 	}
 	if _, err := s.Endorse(t.Context(), request); reason.Of(err) != reason.Overloaded || rpcerror.Delay(err) == 0 {
@@ -37,6 +37,19 @@ func TestWorkIsBoundedInBytes(t *testing.T) {
 		if _, err := s.Endorse(t.Context(), request); !errors.Is(err, errUnread) {
 			t.Errorf("with room: %v", err)
 		}
+	}
+}
+
+func TestABatchAboveASmallBudgetIsComputedAlone(t *testing.T) {
+	s := New(unread{}, unread{}, nil, nil, slog.New(slog.DiscardHandler))
+	request := &computev1.EndorseRequest{Algorithm: make([]byte, 32),
+		Samples: []*computev1.SignedSample{{RawVector: make([]byte, s.budgetBytes)}}}
+	if _, err := s.Endorse(t.Context(), request); !errors.Is(err, errUnread) {
+		t.Errorf("alone: %v", err)
+	}
+	s.budget.TryAcquire(1)
+	if _, err := s.Endorse(t.Context(), request); reason.Of(err) != reason.Overloaded {
+		t.Errorf("beside another batch: %v", err)
 	}
 }
 
