@@ -119,7 +119,7 @@ type instance struct {
 	state     []stateGlobal
 	memory    []byte // the instance's whole memory, not a copy; it never grows
 	stack     [1]uint64
-	slice     int64
+	tank      tank
 }
 
 type stateGlobal struct {
@@ -134,7 +134,7 @@ func (p *pool) instantiate() (*instance, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: instantiating module %x: %w", ErrEngine, p.module.Digest, err)
 	}
-	in := &instance{module: module, measure: module.ExportedFunction(profile.ExportMeasure), slice: p.slice}
+	in := &instance{module: module, measure: module.ExportedFunction(profile.ExportMeasure), tank: tank{slice: p.slice}}
 	memory, ok := module.Memory().Read(0, p.module.MemoryBytes)
 	in.fuel, _ = module.ExportedGlobal(metering.ExportFuel).(api.MutableGlobal)
 	in.highWater, _ = module.ExportedGlobal(metering.ExportHighWater).(api.MutableGlobal)
@@ -156,24 +156,27 @@ func (p *pool) instantiate() (*instance, error) {
 // engine's internal state can then no longer be trusted.
 func (in *instance) call(ctx context.Context, m *profile.Module, input []byte,
 	fuelLimit uint64) (result Result, reusable bool, err error) {
-	first := min(int64(fuelLimit), in.slice)
-	fuel := &tank{slice: in.slice, reserve: int64(fuelLimit) - first}
+	first := min(int64(fuelLimit), in.tank.slice)
+	in.tank.reserve = int64(fuelLimit) - first
+	if in.tank.slice < MaxFuel { // the standalone form never refuels
+		ctx = context.WithValue(ctx, tankKey{}, &in.tank)
+	}
 	copy(in.memory[m.InputPtr:m.InputPtr+m.InputCap], input)
 	in.fuel.Set(uint64(first))
 	in.highWater.Set(uint64(m.InputPtr))
 	in.top.Set(uint64(m.InputPtr + m.InputCap))
 	in.stack[0] = uint64(len(input))
 
-	err = in.measure.CallWithStack(context.WithValue(ctx, tankKey{}, fuel), in.stack[:])
+	err = in.measure.CallWithStack(ctx, in.stack[:])
 	counter := int64(in.fuel.Get())
 	switch {
-	case errors.Is(fuel.stopped, errOutOfFuel):
+	case errors.Is(in.tank.stopped, errOutOfFuel):
 		return failed(OutOfFuel, fuelLimit), false, nil
-	case fuel.stopped != nil:
-		return Result{}, false, fuel.stopped
+	case in.tank.stopped != nil:
+		return Result{}, false, in.tank.stopped
 	case err == nil:
 		output := in.memory[m.OutputPtr : m.OutputPtr+m.OutputCap]
-		return judge(output, uint32(in.stack[0]), fuelLimit, uint64(counter+fuel.reserve)), true, nil
+		return judge(output, uint32(in.stack[0]), fuelLimit, uint64(counter+in.tank.reserve)), true, nil
 	case !isTrap(err):
 		return Result{}, false, fmt.Errorf("%w: running module %x: %w", ErrEngine, m.Digest, err)
 	case counter < 0: // the standalone form traps when its fuel runs out

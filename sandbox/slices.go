@@ -25,7 +25,7 @@ var errOutOfFuel = errors.New("out of fuel")
 type tank struct {
 	slice   int64
 	reserve int64
-	stopped error // why refuel stopped the call, or nil
+	stopped error // why refuel stopped the call, or nil; the instance is then discarded
 }
 
 // tankKey is the context key of a call's *tank.
@@ -55,7 +55,7 @@ func (t *tank) next(ctx context.Context, counter int64) (int64, error) {
 // refuel implements metering.ImportRefuel. Because it is Go code, it is also where the runtime can preempt a
 // compiled call, for another goroutine or for a garbage collection.
 func refuel(ctx context.Context, stack []uint64) {
-	t, _ := ctx.Value(tankKey{}).(*tank) // instance.call always sets it
+	t, _ := ctx.Value(tankKey{}).(*tank) // instance.call sets it for the sliced form
 	counter, err := t.next(ctx, int64(stack[0]))
 	if err != nil {
 		t.stopped = err
