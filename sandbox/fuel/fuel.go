@@ -37,6 +37,8 @@
 // of restoring memory proportional to what was written, and do not change what the module computes. A br_if to a loop
 // becomes an equivalent br inside an if. The inert table and the custom section are dropped.
 //
+// Package sandbox also runs a second form of the module, which makes the same charges but gets its fuel in slices.
+//
 // Invariants:
 //
 //   - The original's indices of types, functions, globals and locals stay valid.

@@ -518,6 +518,36 @@ func TestDistrustSurvivesARestart(t *testing.T) {
 	}
 }
 
+func TestAnotherNodesDivergenceChangesNoEngine(t *testing.T) {
+	b := newBench(t)
+	if err := b.install(b.module); err != nil {
+		t.Fatal(err)
+	}
+	interpreted := func() bool {
+		list, err := b.client.ListAlgorithms(b.ctx, &computev1.ListAlgorithmsRequest{})
+		if err != nil || len(list.GetAlgorithms()) != 1 {
+			t.Fatalf("loaded: %v, %v", list, err)
+		}
+		return list.GetAlgorithms()[0].GetInterpreterOnly()
+	}
+	before := interpreted()
+	b.ledger.Do(func(n *statetest.Network) {
+		other := n.Endorsers[1]
+		leaf, err := record.SignEvent(other.Key, signature.Ed25519ZIP215, &recordv1.EventReport{
+			NetworkId: n.ID.Bytes(), Reporter: other.ID, Kind: recordv1.EventKind_EVENT_KIND_ENGINE_DIVERGENCE,
+			Subject: record.SubjectAlgorithm(n.Algorithm), Detail: "no proof",
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.Accept(leaf)
+	})
+	b.awaitHeight()
+	if interpreted() != before {
+		t.Error("the report changed the module's engine")
+	}
+}
+
 // Compute accepts administrative records only under q valid cosignatures: a
 // forged leader, whose own signature is good, gets nothing in; the next replica
 // is asked.
