@@ -140,7 +140,8 @@ func TestFuelIsExact(t *testing.T) {
 				t.Errorf("%s: %d iterations with too little fuel: %v, %v", name, n, got, err)
 			}
 		}
-		if got, err := x.execute(t.Context(), []byte{0}, 0); err != nil || got.Outcome != OutOfFuel || got.FuelUsed != 0 {
+		got, err := x.execute(t.Context(), []byte{0}, 0)
+		if err != nil || got.Outcome != OutOfFuel || got.FuelUsed != 0 {
 			t.Errorf("%s: no fuel: %v, %v", name, got, err)
 		}
 	}
@@ -173,7 +174,8 @@ func TestFuelOfExits(t *testing.T) {
 		want := 3*(8+c.fuel) + (8 + 2*8 + 1) + (8 + 1 + 2*8 + 6 + 2*4)
 		for name, x := range executors(p) {
 			for limit, outcome := range map[uint64]Outcome{want: Completed, want - 1: OutOfFuel} {
-				if got, err := x.execute(t.Context(), nil, limit); err != nil || got.Outcome != outcome || got.FuelUsed != limit {
+				got, err := x.execute(t.Context(), nil, limit)
+				if err != nil || got.Outcome != outcome || got.FuelUsed != limit {
 					t.Errorf("%s, %s, limit %d: %v, %v, want %s", exit, name, limit, got, err, outcome)
 				}
 			}

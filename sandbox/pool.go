@@ -134,7 +134,8 @@ func (p *pool) instantiate() (*instance, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: instantiating module %x: %w", ErrEngine, p.module.Digest, err)
 	}
-	in := &instance{module: module, measure: module.ExportedFunction(profile.ExportMeasure), tank: tank{slice: p.slice}}
+	in := &instance{module: module, measure: module.ExportedFunction(profile.ExportMeasure)}
+	in.tank.slice = p.slice
 	memory, ok := module.Memory().Read(0, p.module.MemoryBytes)
 	in.fuel, _ = module.ExportedGlobal(metering.ExportFuel).(api.MutableGlobal)
 	in.highWater, _ = module.ExportedGlobal(metering.ExportHighWater).(api.MutableGlobal)

@@ -117,13 +117,14 @@ func (p *Program) runCompiled(ctx context.Context, input []byte, fuelLimit uint6
 	return result, err
 }
 
-// slicedForm returns the executor for calls that need several slices. It compiles the sliced form on first use, because
-// most programs never need it. If the compiler fails, such calls run on the interpreter.
+// slicedForm returns the executor for calls that need several slices. It compiles the sliced form on first use,
+// because most programs never need it. If the compiler fails, such calls run on the interpreter.
 func (p *Program) slicedForm(ctx context.Context) executor {
 	p.compileSliced.Do(func() {
 		e := p.engine
 		ctx := context.WithoutCancel(ctx) // later calls need the result too
-		sliced, err := newPool(ctx, e.compiler, p.module, metering.Sliced(p.module), compiledSlice, e.config.MaxInstances)
+		binary := metering.Sliced(p.module)
+		sliced, err := newPool(ctx, e.compiler, p.module, binary, compiledSlice, e.config.MaxInstances)
 		if err == nil {
 			p.sliced = sliced
 		}

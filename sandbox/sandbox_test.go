@@ -208,7 +208,8 @@ func TestRunRestoresAroundTheInputsEnd(t *testing.T) {
 			p := load(t, newEngine(t, Config{MaxInstances: 1, CrossCheck: CrossCheckNever}), module)
 			for name, x := range executors(p) {
 				for call := range 2 {
-					if got, err := x.execute(t.Context(), []byte{1}, plenty); err != nil || !bytes.Equal(got.Output, output(0, 0)) {
+					got, err := x.execute(t.Context(), []byte{1}, plenty)
+					if err != nil || !bytes.Equal(got.Output, output(0, 0)) {
 						t.Errorf("%s call %d at %d: %v, %v, want 0", name, call, at, got, err)
 					}
 				}

@@ -65,6 +65,11 @@ type batch struct {
 // times, similar batches would all end together, and the cores would idle until the next ones arrive.
 func (b *batch) rank() int { return bits.Len64(uint64(b.used / quantum)) }
 
+// compare orders batches by priority, highest first.
+func (b *batch) compare(other *batch) int {
+	return cmp.Or(cmp.Compare(b.rank(), other.rank()), cmp.Compare(b.arrival, other.arrival))
+}
+
 // worker runs jobs of one batch, one at a time.
 type worker struct {
 	scheduler *Scheduler
@@ -193,9 +198,7 @@ func (s *Scheduler) dispatch() {
 		s.turns++
 		chosen := s.waiting[0]
 		if s.turns%oldestEvery != 0 {
-			chosen = slices.MinFunc(s.waiting, func(a, b *worker) int {
-				return cmp.Or(cmp.Compare(a.batch.rank(), b.batch.rank()), cmp.Compare(a.batch.arrival, b.batch.arrival))
-			})
+			chosen = slices.MinFunc(s.waiting, func(a, b *worker) int { return a.batch.compare(b.batch) })
 		}
 		s.waiting = slices.DeleteFunc(s.waiting, func(w *worker) bool { return w == chosen })
 		s.idle--

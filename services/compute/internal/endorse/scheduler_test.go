@@ -85,7 +85,7 @@ func TestBatchesShareTheCores(t *testing.T) {
 		}
 		running.Wait()
 		if l.computing.highest != cores || l.completed.Load() != (batches+1)*runs {
-			t.Errorf("%d runs completed, up to %d at a time on %d cores", l.completed.Load(), l.computing.highest, cores)
+			t.Errorf("%d runs completed, up to %d at a time", l.completed.Load(), l.computing.highest)
 		}
 		l.assertIdle(t)
 	})
