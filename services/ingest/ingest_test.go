@@ -156,8 +156,8 @@ func TestBadInput(t *testing.T) {
 			if reason.Reason(got.GetReason()) != c.want || got.GetPermanent() != c.permanent || got.GetDetail() == "" {
 				t.Errorf("got %v, want %s, permanent %v", response, c.want, c.permanent)
 			}
-			if !c.permanent && got.GetRetryAfterMillis() == 0 {
-				t.Error("no delay is named")
+			if delay := got.GetRetryAfterMillis(); delay != 0 {
+				t.Errorf("a delay of %d ms is named, so the meter would not back off", delay)
 			}
 			if len(response.GetSample()) != digest.Size {
 				t.Errorf("the answer is about sample %x", response.GetSample())
@@ -413,7 +413,7 @@ func TestNobodyAgrees(t *testing.T) {
 	}
 	r := b.submit(request(b.capture()))
 	if got := r.GetRefusal(); got.GetPermanent() || reason.Reason(got.GetReason()) != reason.NotReady ||
-		got.GetRetryAfterMillis() == 0 {
+		got.GetRetryAfterMillis() != 0 {
 		t.Errorf("got %v", r)
 	}
 	if events := b.ledger.AwaitEvents(b.ctx, t, 1); len(events) != 1 || len(events[0].GetEvidence()) != 3 {

@@ -152,8 +152,8 @@ func refusal(id digest.Digest, err error) *ingestv1.SubmitResponse {
 	if refused.GetReason() == "" {
 		refused.Reason = string(reason.NotReady)
 	}
-	if !refused.GetPermanent() {
-		refused.RetryAfterMillis = uint32(max(rpcerror.Delay(err), 100*time.Millisecond).Milliseconds())
+	if delay := rpcerror.Delay(err); delay > 0 && !refused.GetPermanent() { // without a delay, the meter backs off
+		refused.RetryAfterMillis = uint32(max(delay, time.Millisecond).Milliseconds())
 	}
 	return &ingestv1.SubmitResponse{Sample: id.Bytes(), Answer: &ingestv1.SubmitResponse_Refusal{Refusal: refused}}
 }

@@ -151,7 +151,7 @@ func TestWhatIsNotAnsweredIsPending(t *testing.T) {
 func TestRefusalOfAnErrorWithoutReasonIsTransient(t *testing.T) {
 	for _, err := range []error{errors.New("no luck"), context.DeadlineExceeded, reason.New("FROM_THE_FUTURE", "x")} {
 		r := refusal([32]byte{1}, err).GetRefusal()
-		if r.GetPermanent() || r.GetReason() == "" || r.GetRetryAfterMillis() == 0 {
+		if r.GetPermanent() || r.GetReason() == "" || r.GetRetryAfterMillis() != 0 {
 			t.Errorf("%v: %v", err, r)
 		}
 	}

@@ -25,6 +25,7 @@ type ballot struct {
 	batch        []*Sample
 	endorsements []*endorsement
 	failures     []error // errors of the members that gave no answer
+	timing       timing
 }
 
 // endorsement is one member's verified answer for a batch: its claims are about these samples, and its signature

@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -15,7 +14,7 @@ const (
 	maxBatch        = record.MaxClaims       // maximum number of samples, which is the limit of an endorsement set
 	maxBatchBytes   = 2 << 20                // a single larger sample is still sent
 	minOverlapBatch = 128                    // minimum size of a batch endorsed while another is at the ledger
-	retryDelay      = 250 * time.Millisecond // minimum retry delay for a transient refusal
+	retryDelay      = 250 * time.Millisecond // minimum retry delay for a sample that does not fit
 	// maxOverlapWait is how long a smaller batch waits for the batches in flight. It decides the rate of batches when
 	// a round takes long, because the organisations are far apart.
 	maxOverlapWait = 200 * time.Millisecond
@@ -23,9 +22,8 @@ const (
 	// Otherwise the first few of them would take a whole batch and a whole block.
 	regroupWait = 40 * time.Millisecond
 	// maxWait is how long the oldest sample may have waited for a batch before new samples are refused. It is
-	// longer than an election. A sample that has waited for twice as long is refused too. Together with a batch's
-	// duration, that is well below the time after which a meter gets PENDING and resubmits a sample that is still
-	// queued here. Beyond that time, all work would go into duplicates.
+	// longer than an election. A sample that has waited for twice as long is refused too, so that its meter gets a
+	// retry delay instead of PENDING.
 	maxWait = 5 * time.Second
 
 	// minPipeline is the number of batches that an algorithm may have in flight whatever their size. Further batches
@@ -50,9 +48,10 @@ type batcher struct {
 	// flight's cut method exactly once. No other batch starts before that call.
 	send func(*flight)
 
-	mu              sync.Mutex
-	waiting         []*Sample
-	bytes           int         // total size of the waiting samples
+	mu sync.Mutex
+	fairQueue
+	lanes           lanes
+	leftover        bool        // whether the newest batch left part of a backlog waiting
 	starting        bool        // whether a batch has started and is not yet cut
 	batchesInFlight int         // batches in flight
 	endorsing       int         // batches in flight that are waiting for the endorsers
@@ -69,6 +68,8 @@ type batcher struct {
 // newBatcher returns a batcher that paces its batches at the given interval, or not at all if the interval is 0.
 func newBatcher(algorithm digest.Digest, interval time.Duration, send func(*flight)) *batcher {
 	b := &batcher{algorithm: algorithm, work: newWorkload(), send: send, window: maxWindow, sampleLimit: maxBatch}
+	b.shares = make(map[string]backlog)
+	b.lanes.of = make(map[string]*lane)
 	b.pacer.bucket.Interval = interval
 	return b
 }
@@ -93,11 +94,19 @@ func (b *batcher) add(samples ...*Sample) {
 	now := time.Now()
 	for _, s := range samples {
 		s.queued = now
+		l := b.laneOf(s.submitter, now)
+		if l == nil && s.suspect {
+			l = b.openLane(s.submitter, now)
+		}
+		if l != nil {
+			b.enqueue(l, s)
+			continue
+		}
 		s.followUp = s.Parsed != nil && b.pacer.noteSample(s.Parsed.MeterID, now)
-		b.waiting = append(b.waiting, s)
-		b.bytes += s.size
+		b.push(s, now)
 	}
 	b.launch()
+	b.launchLanes()
 }
 
 // answering notifies the pacer that a meter is about to get an answer.
@@ -107,8 +116,33 @@ func (b *batcher) answering(meter string) {
 	b.pacer.noteAnswer(meter, time.Now())
 }
 
-// full describes the backlog if it is too large for another sample, and returns "" otherwise. freeBytes is the unused
-// part of the gateway's memory budget.
+// overShare describes a submitter's backlog if that alone is a reason to refuse its next sample, and returns ""
+// otherwise. The second result reports whether the submitter is to blame, which it is not while the endorsers are
+// silent.
+func (b *batcher) overShare(submitter string, now time.Time) (queue string, blamed bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	own := b.shares[submitter]
+	l := b.laneOf(submitter, now)
+	if l != nil && len(l.waiting) > 0 {
+		own = backlog{oldest: l.waiting[0], samples: len(l.waiting)}
+	}
+	if own.samples == 0 {
+		return "", false
+	}
+
+	waited := now.Sub(own.oldest.queued)
+	if waited <= maxWait && (l == nil || !l.slow || own.samples < maxSlowBacklog) {
+		return "", false
+	}
+	queue = fmt.Sprintf("%d samples from %s are waiting for a batch, the oldest for %s", own.samples, submitter,
+		waited.Round(time.Millisecond))
+	dominates := l == nil && own.oldest.backlogged && 2*own.samples > len(b.waiting)
+	return queue, dominates && b.work.steady(now)
+}
+
+// full describes the backlog of all submitters if it is too large for another sample, and returns "" otherwise.
+// freeBytes is the unused part of the gateway's memory budget.
 func (b *batcher) full(now time.Time, freeBytes int) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -120,7 +154,7 @@ func (b *batcher) full(now time.Time, freeBytes int) string {
 			"other algorithms", b.bytes, freeBytes)
 	}
 	waited := now.Sub(b.waiting[0].queued)
-	if waited <= maxWait {
+	if waited <= maxWait || b.waiting[0].backlogged { // a new submitter does not wait for another's backlog
 		return ""
 	}
 	return fmt.Sprintf("%d samples are waiting for a batch, the oldest for %s; the limit is %s", len(b.waiting),
@@ -138,7 +172,7 @@ func (b *batcher) hasRoom() bool {
 
 // due returns when the waiting samples should be sent. The caller holds mu.
 func (b *batcher) due(now time.Time) time.Time {
-	if len(b.waiting) >= b.sampleLimit || b.bytes >= b.byteLimit() {
+	if b.leftover || len(b.waiting) >= b.sampleLimit || b.bytes >= b.byteLimit() {
 		return now
 	}
 	if b.pacer.bucket.Empty(now) && holdable(b.waiting) {
@@ -162,6 +196,7 @@ func (b *batcher) due(now time.Time) time.Time {
 // launch starts a batch if one is due and there is room for it. The caller holds mu.
 func (b *batcher) launch() {
 	b.held = max(b.held, b.inFlight+len(b.waiting))
+	b.leftover = b.leftover && len(b.waiting) > 0
 	if len(b.waiting) == 0 || b.starting || !b.hasRoom() {
 		return
 	}
@@ -207,21 +242,17 @@ type flight struct {
 	endorsing  bool
 }
 
-// cut removes the batch from the waiting samples. It has at least one sample, and at most sampleLimit.
+// cut removes the batch from the waiting samples. It has at most sampleLimit samples, and none if lanes have
+// taken them all.
 func (f *flight) cut(sampleLimit int) []*Sample {
 	b := f.batcher
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, s := range b.waiting[:min(len(b.waiting), sampleLimit)] {
-		if f.samples > 0 && f.bytes+s.size > b.byteLimit() {
-			break
-		}
-		f.samples++
-		f.bytes += s.size
-	}
-	batch := slices.Clone(b.waiting[:f.samples])
-	b.waiting = slices.Delete(b.waiting, 0, f.samples)
-	b.bytes -= f.bytes
+	f.departed = time.Now()
+	batch, bytes := b.pop(sampleLimit, b.byteLimit(), f.departed)
+	f.samples = len(batch)
+	f.bytes = bytes
+	b.leftover = len(b.waiting) > 0 && b.waiting[0].backlogged
 	b.sampleLimit = sampleLimit
 	b.starting = false
 	b.batchesInFlight++
@@ -229,7 +260,6 @@ func (f *flight) cut(sampleLimit int) []*Sample {
 	b.inFlight += f.samples
 	b.bytesInFlight += f.bytes
 	b.held -= b.held / 64 // decay the peak, so that it drops when meters leave
-	f.departed = time.Now()
 	f.totalBytes = b.bytesInFlight
 	f.endorsing = true
 	b.pacer.noteSent(batch, f.departed)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/reason"
-	"github.com/lacre-metrology/lacre/platform/rpcerror"
 )
 
 // drainGrace is how long a stopping gateway waits for samples in flight.
@@ -58,6 +57,4 @@ func (s *drainState) stop() {
 }
 
 // stopping returns the error for a sample that the gateway can no longer serve.
-func stopping() error {
-	return rpcerror.With(reason.New(reason.NotReady, "the gateway is stopping"), rpcerror.RetryAfter(retryDelay))
-}
+func stopping() error { return reason.New(reason.NotReady, "the gateway is stopping") }

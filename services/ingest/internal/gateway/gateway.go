@@ -12,8 +12,9 @@
 //     error with a reason.
 //   - A permanent reason always concerns the sample itself, and comes from the ledger or from as many endorsers as the
 //     policy requires. One failing or lying endorser or replica never causes a permanent refusal (platform/refusal).
-//   - Memory is bounded by the bytes of the samples held. A sample that does not fit is refused with OVERLOADED and
-//     a retry delay.
+//   - Memory is bounded by the bytes of the samples held. A sample that does not fit is refused with OVERLOADED.
+//   - A refusal has a retry delay only if the gateway knows the delay. Otherwise the meter backs off.
+//   - Limits, shares and blame belong to the submitter, and never to the meter that a sample names.
 package gateway
 
 import (
@@ -27,6 +28,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/failover"
+	"github.com/lacre-metrology/lacre/internal/memlimit"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/tracing"
 )
@@ -62,6 +64,7 @@ type Gateway struct {
 	log        *slog.Logger
 	budget     memoryBudget
 	limits     *limits
+	restraints *restraints
 	liveness   liveness
 	network    network
 	changes    changes
@@ -77,13 +80,16 @@ type Gateway struct {
 
 	mu       sync.Mutex // guards the rest
 	batchers map[digest.Digest]*batcher
+	open     openSamples
 }
 
 // New returns a gateway. There must be at most MaxEndorsers endorsers.
 func New(networkID digest.Digest, nodeID string, ledger Ledger, events Events, endorsers []Endorser,
 	log *slog.Logger) *Gateway {
 	g := &Gateway{networkID: networkID, nodeID: nodeID, ledger: ledger, events: events, hedgeDelay: hedgeDelay,
-		log: log, drain: newDrainState(), limits: newLimits(), batchers: make(map[digest.Digest]*batcher)}
+		log: log, drain: newDrainState(), limits: newLimits(), batchers: make(map[digest.Digest]*batcher),
+		restraints: newRestraints(log), open: newOpenSamples()}
+	g.budget.limit = max(memlimit.Cache(maxHeldBytes), minHeldBytes)
 	g.SetEndorsers(endorsers)
 	return g
 }

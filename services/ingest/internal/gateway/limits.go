@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"fmt"
 	"sync"
 	"time"
@@ -24,6 +25,15 @@ type Source struct {
 	Relays bool
 }
 
+// submitter returns the name under which a sample of the given meter is limited, queued and blamed. A meter can name
+// any other in a sample, so only a relay's samples are told apart by their meter.
+func (s Source) submitter(meterID string) string {
+	if s.Relays {
+		return s.ID + "/" + meterID
+	}
+	return s.ID
+}
+
 // limits keeps one meter from monopolising the gateway. Rate limits are per submitter, so an attacker cannot
 // exhaust a meter's limit by sending invalid samples in its name. Each meter behind a relay has a separate limit.
 //
@@ -43,10 +53,7 @@ func newLimits() *limits {
 
 // take counts a sample. If the limit is exceeded, it returns an error with a retry delay.
 func (l *limits) take(source Source, meterID string) error {
-	key := source.ID
-	if source.Relays {
-		key += "/" + meterID
-	}
+	key := source.submitter(meterID)
 	l.mu.Lock()
 	limiter, ok := l.meters.Get(key)
 	if !ok {
@@ -62,6 +69,7 @@ func (l *limits) take(source Source, meterID string) error {
 
 const (
 	maxHeldBytes = 64 << 20    // memory limit for samples that are waiting or in flight
+	minHeldBytes = 4 << 20     // the least that a process with little memory reduces that limit to
 	maxDelay     = time.Minute // maximum retry delay for a sample that does not fit
 	// queueShare limits one algorithm's waiting samples to this multiple of the unused memory. A burst for a slow
 	// algorithm therefore leaves room for the others.
@@ -72,18 +80,23 @@ const (
 // refused again. So each refused sample gets a retry time later than that of the previous one. The retry times are
 // spaced at the rate at which samples are answered.
 type memoryBudget struct {
+	limit int // 0 means maxHeldBytes
+
 	mu        sync.Mutex // guards the rest
 	used      int
 	took      time.Duration // latency of the last answered sample
 	nextRetry time.Time     // retry time of the last refused sample
 }
 
+// size returns the number of bytes that samples may use.
+func (m *memoryBudget) size() int { return cmp.Or(m.limit, maxHeldBytes) }
+
 // take reserves memory for a sample, or refuses it if the budget is exhausted.
 func (m *memoryBudget) take(size int, now time.Time) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.used+size > maxHeldBytes {
-		return m.overloaded(fmt.Sprintf("samples in progress, %d bytes of %d", m.used, maxHeldBytes), size, now)
+	if m.used+size > m.size() {
+		return m.overloaded(fmt.Sprintf("samples in progress, %d bytes of %d", m.used, m.size()), size, now)
 	}
 	m.used += size
 	return nil
@@ -113,11 +126,9 @@ func (m *memoryBudget) refuse(queue string, size int, now time.Time) error {
 }
 
 // shed returns the refusal for an accepted sample that has waited too long. Answering the sample frees its memory.
-func (m *memoryBudget) shed(waited time.Duration, size int, now time.Time) error {
+func (m *memoryBudget) shed(queue string, size int, now time.Time) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	queue := fmt.Sprintf("the sample has waited for a batch for %s; the limit is %s", waited.Round(time.Millisecond),
-		2*maxWait)
 	return m.overloaded(queue, size, now)
 }
 

@@ -17,14 +17,17 @@ const (
 	// seconds.
 	minObserved = 3 * time.Second
 	maxDrift    = 2 * time.Second
+	// currentFor is how long the ledger's time is extrapolated from a current certificate.
+	currentFor = 30 * time.Second
 )
 
 // liveness distinguishes a live ledger from a stalled one or a disconnected replica. On a live ledger, the time of
 // the newest certificate advances like local time. Only durations are compared, so this machine's clock may be
 // wrong. The zero value is ready for use.
 type liveness struct {
-	mu   sync.Mutex
-	seen []observation // recent observations, at least a second apart
+	mu      sync.Mutex
+	seen    []observation // recent observations, at least a second apart
+	current observation   // the newest that was live, or that agreed with this machine's clock
 }
 
 // observation is a certificate's time, and when it was seen here.
@@ -45,7 +48,21 @@ func (l *liveness) live(now observation) (live bool) {
 	if n := len(l.seen); n == 0 || now.at.Sub(l.seen[n-1].at) >= time.Second {
 		l.seen = append(l.seen, now)
 	}
+	if live || now.certified.Sub(now.at).Abs() <= currentFor {
+		l.current = now
+	}
 	return live
+}
+
+// ledgerTime returns the time of the replicas' cosignatures, or false if no recent certificate was current.
+func (l *liveness) ledgerTime(now time.Time) (cosigned time.Time, known bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	passed := now.Sub(l.current.at)
+	if passed > currentFor {
+		return time.Time{}, false
+	}
+	return l.current.certified.Add(passed), true
 }
 
 // checkpoint returns the ledger's newest certificate, or nil if it may be stale. Meters verify the certificate, so

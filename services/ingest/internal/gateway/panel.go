@@ -82,12 +82,18 @@ type panel struct {
 	work               *workload
 	known              map[members]bool // caches the results of satisfied
 	booked             members          // members whose calls are counted in work, and which the next poll asks first
+
+	timeout  time.Duration // limit of a poll
+	patience time.Duration // limit of a poll that no member has answered; 0 means none
+	apart    bool          // whether the batch is a lane's, whose calls take no room from shared batches
+	watch    *watch        // set for a single sample that may take long
 }
 
 // newPanel builds a panel from the contacts that are registered as endorsers in view.
 func newPanel(view state.View, network, algorithm digest.Digest, terms policy.Policy, contacts []*contact,
 	work *workload) (*panel, error) {
-	p := &panel{network: network, algorithm: algorithm, policy: terms, work: work, known: make(map[members]bool)}
+	p := &panel{network: network, algorithm: algorithm, policy: terms, work: work, known: make(map[members]bool),
+		timeout: endorseTimeout}
 	now := time.Now().UnixNano()
 	for _, c := range contacts {
 		node, err := state.ActiveNode(view, c.NodeID())
@@ -210,7 +216,7 @@ func (p *panel) satisfied(set members) bool {
 // only returns a panel restricted to the members in set.
 func (p *panel) only(set members) *panel {
 	q := &panel{network: p.network, algorithm: p.algorithm, policy: p.policy, work: p.work,
-		known: make(map[members]bool)}
+		known: make(map[members]bool), timeout: p.timeout, apart: p.apart}
 	for i, m := range p.members {
 		if set.has(i) {
 			q.members = append(q.members, m)

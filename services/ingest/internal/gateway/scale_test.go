@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -30,17 +31,20 @@ import (
 
 // The tests in this file run a whole gateway on a simulated clock, with endorsers and a ledger that only take time.
 
-// timedEndorser needs a fixed time for each sample, and computes one sample at a time.
+// timedEndorser needs a fixed time for each sample, plus the sample's own cost. It computes one sample of a call at a
+// time, and one for each core.
 type timedEndorser struct {
 	node      statetest.Node
 	network   *simulation
 	perSample time.Duration
 	core      chan struct{}
 
-	reports  func(computing time.Duration) uint64 // nil: the truth
-	down     atomic.Bool
-	hanging  atomic.Bool
-	computed atomic.Int64
+	uninterrupted bool                                 // a run keeps its core until it ends, as in release 0.5.0
+	reports       func(computing time.Duration) uint64 // nil: the truth
+	down          atomic.Bool
+	hanging       atomic.Bool
+	computed      atomic.Int64
+	costlyRuns    atomic.Int64 // runs begun for samples with a cost of their own
 }
 
 func (e *timedEndorser) NodeID() string { return e.node.ID }
@@ -55,13 +59,16 @@ func (e *timedEndorser) Endorse(ctx context.Context,
 	began := time.Now()
 	response := &computev1.EndorseResponse{Workers: 1}
 	var hashes []digest.Digest
-	for range request.GetSamples() {
+	for _, sample := range request.GetSamples() {
 		if e.down.Load() || ctx.Err() != nil {
 			return nil, errors.New("the call is broken")
 		}
 		e.core <- struct{}{}
 		<-time.After(e.perSample)
 		<-e.core
+		if err := e.run(ctx, costOf(sample)); err != nil {
+			return nil, err
+		}
 		e.computed.Add(1)
 		response.Outcomes = append(response.Outcomes, &computev1.SampleOutcome{Claim: n.claim})
 		hashes = append(hashes, claim.Hash(n.claim))
@@ -76,6 +83,32 @@ func (e *timedEndorser) Endorse(ctx context.Context,
 	return response, err
 }
 
+// run spends a sample's own cost, in slices between which other runs take the core.
+func (e *timedEndorser) run(ctx context.Context, cost time.Duration) error {
+	if cost == 0 {
+		return nil
+	}
+	e.costlyRuns.Add(1)
+	slice := 2 * time.Millisecond
+	if e.uninterrupted {
+		slice = cost
+	}
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		for ; cost > 0 && ctx.Err() == nil; cost -= slice {
+			e.core <- struct{}{}
+			<-time.After(min(cost, slice))
+			<-e.core
+		}
+	}()
+	select {
+	case <-ended:
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
+
 // simulation is a network whose policy requires two of its organisations. Its ledger accepts everything after three
 // round trips.
 type simulation struct {
@@ -87,6 +120,8 @@ type simulation struct {
 	roundTrip     time.Duration
 	endorsers     []*timedEndorser
 	gateway       *Gateway
+	serial        atomic.Uint64
+	log           lockedBuffer
 
 	mu        sync.Mutex
 	latencies []time.Duration
@@ -111,12 +146,7 @@ func simulate(t *testing.T, organisations, each int, perSample time.Duration, f 
 		s.id = n.ID
 		s.algorithm = n.Algorithm
 		s.request = &ingestv1.SubmitRequest{Header: c.Sample.Bytes, Signature: c.Signature, RawVector: c.Raw}
-		var err error
-		s.claim, err = (&claim.Claim{NetworkID: n.ID, Sample: c.Sample.Digest, Algorithm: n.Algorithm,
-			ProfileVersion: claim.ProfileVersion, FuelLimit: 1, Result: statetest.Result(0, 80)}).Encode()
-		if err != nil {
-			t.Fatal(err)
-		}
+		s.expect(t, c.Sample.Digest)
 	})
 	chain := follower.NewChain(s.id)
 	for height := range l.Height() + 1 {
@@ -133,7 +163,7 @@ func simulate(t *testing.T, organisations, each int, perSample time.Duration, f 
 			e.core = make(chan struct{}, 1)
 			endorsers = append(endorsers, e)
 		}
-		s.gateway = New(s.id, "gateway", s, nil, endorsers, slog.New(slog.DiscardHandler))
+		s.gateway = New(s.id, "gateway", s, nil, endorsers, slog.New(slog.NewTextHandler(&s.log, nil)))
 		s.gateway.Interval = pace.Default
 		f(t, s)
 		<-time.After(time.Minute) // abandoned calls end
@@ -148,6 +178,17 @@ func simulate(t *testing.T, organisations, each int, perSample time.Duration, f 
 	})
 }
 
+// expect sets the sample on which the endorsers make their claim.
+func (s *simulation) expect(t *testing.T, id digest.Digest) {
+	t.Helper()
+	var err error
+	s.claim, err = (&claim.Claim{NetworkID: s.id, Sample: id, Algorithm: s.algorithm,
+		ProfileVersion: claim.ProfileVersion, FuelLimit: 1, Result: statetest.Result(0, 80)}).Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 func (s *simulation) Snapshot() (*follower.Snapshot, error) { return s.snapshot, nil }
 
 func (s *simulation) SubmitChecked(_ context.Context, request *ledgerv1.SubmitRequest,
@@ -160,13 +201,27 @@ func (s *simulation) SubmitChecked(_ context.Context, request *ledgerv1.SubmitRe
 	return response, nil
 }
 
+// capture returns a new sample with the given cost. Nothing here verifies its signature, which therefore holds a serial
+// number and the cost.
+func (s *simulation) capture(cost time.Duration) *ingestv1.SubmitRequest {
+	serial := make([]byte, signature.Size)
+	binary.BigEndian.PutUint64(serial, uint64(cost))
+	binary.BigEndian.PutUint64(serial[8:], s.serial.Add(1))
+	return &ingestv1.SubmitRequest{Header: s.request.GetHeader(), Signature: serial, RawVector: s.request.GetRawVector()}
+}
+
+func costOf(sample *computev1.SignedSample) time.Duration {
+	return time.Duration(binary.BigEndian.Uint64(sample.GetSignature()))
+}
+
 // deliver submits a sample until it has a receipt, as a meter does.
 func (s *simulation) deliver(t *testing.T, meter int) {
 	first := time.Now()
+	request := s.capture(0)
 	for time.Since(first) < time.Hour {
 		began := time.Now()
 		answers := make(chan Answer, 1)
-		_, err := s.gateway.Submit(Source{ID: strconv.Itoa(meter)}, s.request, func(a Answer) { answers <- a })
+		_, err := s.gateway.Submit(Source{ID: strconv.Itoa(meter)}, request, func(a Answer) { answers <- a })
 		if err == nil {
 			err = (<-answers).Err
 		}
@@ -333,7 +388,7 @@ func TestBatchesShrinkForEndorsersThatNeedSecondsForASample(t *testing.T) {
 			}
 			for meter := range samples {
 				answers.Add(1)
-				_, err := s.gateway.Submit(Source{ID: strconv.Itoa(meter)}, s.request, func(a Answer) {
+				_, err := s.gateway.Submit(Source{ID: strconv.Itoa(meter)}, s.capture(0), func(a Answer) {
 					if a.Err == nil {
 						wanted.Add(1)
 					}
@@ -381,7 +436,7 @@ func TestABurstLeavesMemoryForOtherAlgorithms(t *testing.T) {
 		enter := func(algorithm digest.Digest) error {
 			err := g.budget.take(size, time.Now())
 			if err == nil {
-				_, err = g.begin(&Sample{size: size}, algorithm)
+				_, err = g.begin(&Sample{size: size, submitter: strconv.Itoa(int(g.budget.held()))}, algorithm)
 			}
 			return err
 		}

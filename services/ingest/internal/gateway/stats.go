@@ -37,7 +37,10 @@ func (g *Gateway) Stats() Stats {
 	for _, b := range batchers {
 		b.mu.Lock()
 		s.Queued += len(b.waiting)
-		s.Flying += b.batchesInFlight
+		for _, l := range b.lanes.of {
+			s.Queued += len(l.waiting)
+		}
+		s.Flying += b.batchesInFlight + b.lanes.trips
 		b.mu.Unlock()
 	}
 	return s

@@ -2,9 +2,11 @@ package gateway
 
 // This file is the path of a sample through the gateway, in the order in which it runs:
 //
-//	Submit   makes the cheap checks and queues the sample with its algorithm's batcher (batch.go)
-//	process  is called by the batcher for each batch; it runs one round and queues the retries
+//	Submit   makes the cheap checks and queues the sample with its algorithm's batcher (batch.go), unless it is a
+//	         copy of another sample (copies.go)
+//	process  is called by the batcher for each batch, and moves one that takes too long to lanes (lane.go)
 //	convene  waits until enough endorsers have room (panel.go); their speed decides the size of the batch
+//	round    runs the next two steps, and queues the retries
 //	endorse  polls the endorsers (poll.go) and groups the samples by the claims that they agree on (ballot.go)
 //	submit   sends each group to the ledger and answers its samples
 //
@@ -12,7 +14,9 @@ package gateway
 
 import (
 	"context"
+	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -22,6 +26,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/sample"
+	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
@@ -30,6 +35,7 @@ import (
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/refusal"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
+	"github.com/lacre-metrology/lacre/platform/rpcserver"
 	"github.com/lacre-metrology/lacre/platform/tracing"
 )
 
@@ -41,11 +47,11 @@ const (
 	// new leader is found quickly.
 	firstBackoff = 50 * time.Millisecond
 	maxBackoff   = 250 * time.Millisecond
-	// roundTimeout limits the duration of one round. The meter keeps the samples that get no answer.
+	// roundTimeout limits the duration of a shared batch's round. The meter keeps the samples that get no answer.
 	roundTimeout = 30 * time.Second
 	// catchUp limits the wait for the follower to reach the height at which a replica answered.
 	catchUp = time.Second
-	// endorseTimeout bounds one poll of endorsers.
+	// endorseTimeout bounds one poll of endorsers for a batch.
 	endorseTimeout = 10 * time.Second
 	// hedgeDelay is how long an endorser may take before another is also asked.
 	hedgeDelay = 2 * time.Second
@@ -63,6 +69,25 @@ type Sample struct {
 	Parsed    *sample.Sample
 	Signature []byte
 	Raw       []byte
+
+	key       sampleKey
+	submitter string // see Source.submitter
+	number    uint64 // position among the accepted samples
+	accepted  time.Time
+	batcher   *batcher    // nil for a copy
+	copies    []*Sample   // copies that get its answer; guarded by the gateway's mutex
+	departed  atomic.Bool // whether it has been sent to endorsers
+
+	// The batcher's mutex guards these while the sample is in a fairQueue.
+	round      uint64
+	next       *Sample // its submitter's next sample
+	backlogged bool    // whether it was queued behind another sample of its submitter
+
+	apart     bool // whether it has been in a lane
+	suspect   bool // whether it was in an overdue batch, and must be computed alone
+	long      bool // whether it has exceeded timeLimit before
+	overruns  int  // how often it did so while the endorsers worked
+	restarted bool // whether a poll for it was restarted
 
 	size        int                  // size in bytes, counted against the limits
 	queued      time.Time            // when it began to wait for a batch
@@ -101,70 +126,98 @@ func (g *Gateway) Submit(source Source, request *ingestv1.SubmitRequest,
 	}
 	s := &Sample{
 		Parsed: parsed, Signature: request.GetSignature(), Raw: request.GetRawVector(),
-		size: len(request.GetHeader()) + len(request.GetRawVector()) + overhead,
+		key:       sampleKey{header: id, signature: [signature.Size]byte(request.GetSignature())},
+		submitter: source.submitter(parsed.MeterID),
+		size:      len(request.GetHeader()) + len(request.GetRawVector()) + overhead,
 	}
-	var b *batcher
-	algorithm, err := g.admit(source, s)
-	if err == nil {
-		b, err = g.begin(s, algorithm)
-	}
+	now := time.Now()
+	snapshot, algorithm, err := g.admit(source, s, now)
 	if err != nil {
 		if !source.Relays { // a relay may name a meter that is not registered
-			g.deliveries.answered(source.ID, parsed.Counter, false, time.Now())
+			g.deliveries.answered(source.ID, parsed.Counter, false, now)
 		}
 		return id, err
 	}
+
 	meter := source.ID // use the source, so that a meter cannot make another one look stuck
 	if source.Relays {
 		meter = parsed.MeterID
 	}
-	g.deliveries.submitted(meter, time.Now())
+	g.deliveries.submitted(meter, now)
 	s.onAnswer = func(a Answer) {
-		g.deliveries.answered(meter, parsed.Counter, a.Err == nil, time.Now())
-		b.answering(parsed.MeterID) // runs first, because the meter may send again at once
+		now := time.Now()
+		g.deliveries.answered(meter, parsed.Counter, a.Err == nil, now)
+		if a.Err == nil {
+			g.counts.certified.Add(1)
+		}
+		// These steps run first, because the meter may send again at once.
+		if s.batcher != nil {
+			s.batcher.answering(parsed.MeterID)
+		}
+		g.answerCopies(s, a, now)
 		onAnswer(a)
 	}
-	g.trace(s, request.GetTraceparent())
-	b.add(s)
-	return id, nil
+
+	if err = g.deferFuture(snapshot, s, now); err != nil {
+		g.budget.free(s.size)
+	} else {
+		err = g.enter(s, algorithm, request.GetTraceparent())
+	}
+	if err != nil {
+		g.deliveries.answered(meter, parsed.Counter, false, now)
+	}
+	return id, err
 }
 
 // admit makes the cheap checks: form, size, network, meter, the source's rate, and the raw vector's digest. On
 // success, the sample's memory is reserved.
-func (g *Gateway) admit(source Source, s *Sample) (digest.Digest, error) {
+func (g *Gateway) admit(source Source, s *Sample, now time.Time) (*follower.Snapshot, digest.Digest, error) {
 	h := &s.Parsed.Header
 	if h.NetworkID != g.networkID {
-		return digest.Zero,
+		return nil, digest.Zero,
 			reason.New(reason.WrongNetwork, "sample is for network %s, this is %s", h.NetworkID.Short(),
 				g.networkID.Short())
 	}
 	if len(s.Raw) > record.MaxRawVectorBytes {
-		return digest.Zero,
+		return nil, digest.Zero,
 			reason.New(reason.TooLarge, "raw vector has %d bytes, the limit is %d", len(s.Raw),
 				record.MaxRawVectorBytes)
 	}
+
 	snapshot, err := g.ledger.Snapshot()
 	if err != nil {
-		return digest.Zero, err
+		return nil, digest.Zero, withoutDelay(err)
 	}
 	meter, err := state.GetEnrolled(snapshot, h.MeterID)
 	if err != nil {
-		return digest.Zero, err
+		return nil, digest.Zero, withoutDelay(err)
 	}
 	if meter == nil {
-		return digest.Zero, reason.New(reason.UnknownMeter, "meter %q is not registered", h.MeterID)
+		return nil, digest.Zero, reason.New(reason.UnknownMeter, "meter %q is not registered", h.MeterID)
 	}
+
 	if err := g.limits.take(source, h.MeterID); err != nil {
-		return digest.Zero, err
+		g.restraints.note(s.submitter, tooFast, now)
+		return nil, digest.Zero, err
 	}
-	if err := g.budget.take(s.size, time.Now()); err != nil {
-		return digest.Zero, err // before hashing the vector, to keep refusals cheap
+	if err := g.budget.take(s.size, now); err != nil {
+		return nil, digest.Zero, err // before hashing the vector, to keep refusals cheap
 	}
 	algorithm, err := algorithmOf(snapshot, meter, s)
 	if err != nil {
 		g.budget.free(s.size)
+		return nil, digest.Zero, withoutDelay(err)
 	}
-	return algorithm, err
+	return snapshot, algorithm, nil
+}
+
+// withoutDelay removes the retry delay that another service put into an error. That delay is a guess for a caller that
+// does not back off, and would keep a meter from backing off.
+func withoutDelay(err error) error {
+	if rpcerror.Delay(err) == 0 {
+		return err
+	}
+	return rpcerror.With(err, rpcerror.RetryAfter(0))
 }
 
 // algorithmOf checks the digest of a sample's raw vector, and returns the algorithm that the meter's parameters
@@ -183,82 +236,167 @@ func algorithmOf(snapshot *follower.Snapshot, meter *state.Enrolled, s *Sample) 
 	return parameters.Algorithm, nil
 }
 
-// begin accepts the sample, which must now be answered, unless the gateway is stopping or
-// its queue is too long.
-func (g *Gateway) begin(s *Sample, algorithm digest.Digest) (*batcher, error) {
+// enter queues an admitted sample, or lets it share the answer of another copy. After an error, the sample's memory is
+// free.
+func (g *Gateway) enter(s *Sample, algorithm digest.Digest, traceparent string) error {
 	g.mu.Lock()
-	defer g.mu.Unlock()
-	taken := time.Now()
+	now := time.Now()
+	known, remembered := g.open.outcomes.Get(s.key)
+	settled := remembered && now.Before(known.until)
+	var err error
+	if original := g.original(s, now); settled {
+		err = g.accept(s)
+	} else if original != nil {
+		err = g.join(s, original)
+	} else if s.batcher, err = g.begin(s, algorithm); err == nil {
+		g.open.originals[s.key] = s
+	}
+	if err == nil {
+		g.trace(s, traceparent) // under the lock, because a copy can be answered as soon as that is released
+	}
+	g.mu.Unlock()
+
+	switch {
+	case err != nil:
+		return err
+	case settled:
+		s.answer(known.answer(now))
+	case s.batcher != nil:
+		s.long = remembered && known.receipt == nil
+		s.suspect = remembered
+		s.overruns = known.overruns
+		s.batcher.add(s)
+	}
+	return nil
+}
+
+// begin accepts the sample for its algorithm's batcher, unless the gateway is stopping or a queue is too long. The
+// caller holds mu.
+func (g *Gateway) begin(s *Sample, algorithm digest.Digest) (*batcher, error) {
+	now := time.Now()
 	b := g.batchers[algorithm]
 	if b == nil {
 		b = newBatcher(algorithm, g.Interval, g.process)
+		b.lanes.send = g.processApart
 		g.batchers[algorithm] = b // the ledger's registrations bound the number of algorithms
 	}
-	if queue := b.full(taken, maxHeldBytes-int(g.budget.held())); queue != "" {
-		return nil, g.budget.refuse(queue, s.size, taken)
+
+	free := g.budget.size() - int(g.budget.held())
+	queue, blamed := b.overShare(s.submitter, now)
+	if held := g.open.heldBy[s.submitter]; held > free {
+		queue = fmt.Sprintf("samples from %s use %d bytes, and only %d are left for the others", s.submitter, held, free)
+		blamed = b.work.steady(now)
 	}
+	if queue != "" {
+		if blamed {
+			g.restraints.note(s.submitter, overShare, now)
+		}
+		// This refusal gets no retry time, so that a flood does not postpone the retry times of other submitters.
+		g.budget.free(s.size)
+		return nil, rpcserver.Overloaded(queue, 0)
+	}
+	if queue := b.full(now, free); queue != "" {
+		return nil, g.budget.refuse(queue, s.size, now)
+	}
+	return b, g.accept(s)
+}
+
+// accept counts a sample that must now be answered, unless the gateway is stopping. The caller holds mu.
+func (g *Gateway) accept(s *Sample) error {
 	if !g.drain.take() {
 		g.budget.free(s.size)
-		return nil, stopping()
+		return stopping()
 	}
-	g.counts.taken.Add(1)
+	s.number = g.counts.taken.Add(1)
+	s.accepted = time.Now()
+	g.open.heldBy[s.submitter] += s.size
 	s.settle = func() {
 		g.counts.answered.Add(1)
-		took := time.Since(taken)
+		took := time.Since(s.accepted)
 		if g.Took != nil {
 			g.Took(took)
 		}
-		g.budget.release(s.size, took)
+		if s.batcher == nil || s.apart {
+			g.budget.free(s.size) // its latency says nothing about the shared queue
+		} else {
+			g.budget.release(s.size, took)
+		}
 		g.drain.answered()
 	}
-	return b, nil
+	return nil
 }
 
-// process runs one round for a batch. Samples that may still succeed join a later batch, and all others are
-// answered.
+// process runs one round for a shared batch.
 func (g *Gateway) process(f *flight) {
 	b := f.batcher
-	snapshot, p, limit, why := g.convene(b)
-	if why == nil {
+	snapshot, p, limit, err := g.convene(b)
+	if err == nil {
 		defer p.unbook()
 	}
 	batch := g.shedStale(f.cut(limit))
 	if len(batch) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(g.drain.working, roundTimeout)
-	defer cancel()
-	g.counts.batches.Add(1)
-	ctx, span := g.traceBatch(ctx, batch)
-	again := batch
-	if why == nil {
-		again, why = g.round(ctx, snapshot, p, batch, f.endorsed)
+	if err != nil {
+		g.retry(b, batch, err, true)
+		return
 	}
-	span.End(why)
+
+	p.patience = b.work.patience(batch, limit)
+	g.round(b, snapshot, p, batch, func(result timing, overdue []*Sample) {
+		b.work.notePoll(result, time.Now())
+		if len(overdue) > 0 {
+			b.isolate(overdue)
+		} else if result.decided && result.excess >= costlyBatch {
+			b.suspect(batch)
+		}
+		f.endorsed()
+	})
+}
+
+// retry queues the samples of an inconclusive round for another, and answers those that have had enough rounds.
+// fromSnapshot reports whether the error comes from the certified ledger.
+func (g *Gateway) retry(b *batcher, samples []*Sample, why error, fromSnapshot bool) {
 	var retry []*Sample
-	for _, s := range again {
+	for _, s := range samples {
 		s.tries++
 		switch {
-		case reason.Of(why) == reason.AlgorithmNotInForce && p == nil: // the certified ledger shows the withdrawal
+		case fromSnapshot && reason.Of(why) == reason.AlgorithmNotInForce:
 			s.answer(Answer{Err: why})
 		case g.drain.working.Err() != nil:
 			s.answer(Answer{Err: stopping()})
 		case s.tries == maxTries:
-			s.answer(Answer{Err: rpcerror.With(transient(why), rpcerror.RetryAfter(retryDelay))})
+			s.answer(Answer{Err: withoutDelay(transient(why))})
 		default:
 			retry = append(retry, s)
 		}
 	}
-	if len(retry) > 0 {
-		delay := max(min(firstBackoff<<(retry[0].tries-1), maxBackoff), min(rpcerror.Delay(why), roundTimeout))
-		go func() {
-			select {
-			case <-time.After(delay):
-			case <-g.drain.working.Done():
-			}
-			b.add(retry...)
-		}()
+	if len(retry) == 0 {
+		return
 	}
+
+	delay := max(min(firstBackoff<<(retry[0].tries-1), maxBackoff), min(rpcerror.Delay(why), roundTimeout))
+	go func() {
+		select {
+		case <-time.After(delay):
+		case <-g.drain.working.Done():
+		}
+		b.add(retry...)
+	}()
+}
+
+// assemble returns the panel for a batch of an algorithm, and the snapshot on which the panel is based.
+func (g *Gateway) assemble(b *batcher) (*follower.Snapshot, *panel, error) {
+	snapshot, err := g.ledger.Snapshot()
+	if err != nil {
+		return nil, nil, err
+	}
+	terms, err := state.GetTerms(snapshot, b.algorithm)
+	if err != nil {
+		return nil, nil, err
+	}
+	p, err := newPanel(snapshot, g.networkID, b.algorithm, terms.Policy, *g.contacts.Load(), b.work)
+	return snapshot, p, err
 }
 
 // convene waits until endorsers that satisfy the algorithm's policy have room for a batch, and books them. It returns
@@ -266,15 +404,7 @@ func (g *Gateway) process(f *flight) {
 // error, the panel is nil and the number is maxBatch.
 func (g *Gateway) convene(b *batcher) (_ *follower.Snapshot, _ *panel, batchLimit int, _ error) {
 	for {
-		snapshot, err := g.ledger.Snapshot()
-		if err != nil {
-			return nil, nil, maxBatch, err
-		}
-		terms, err := state.GetTerms(snapshot, b.algorithm)
-		if err != nil {
-			return nil, nil, maxBatch, err
-		}
-		p, err := newPanel(snapshot, g.networkID, b.algorithm, terms.Policy, *g.contacts.Load(), b.work)
+		snapshot, p, err := g.assemble(b)
 		if err != nil {
 			return nil, nil, maxBatch, err
 		}
@@ -290,10 +420,17 @@ func (g *Gateway) shedStale(batch []*Sample) []*Sample {
 	now := time.Now()
 	fresh := batch[:0]
 	for _, s := range batch {
-		if waited := now.Sub(s.queued); waited > 2*maxWait {
-			s.answer(Answer{Err: g.budget.shed(waited, s.size, now)})
-		} else {
+		waited := now.Sub(s.queued)
+		if waited <= 2*maxWait {
 			fresh = append(fresh, s)
+			continue
+		}
+		queue := fmt.Sprintf("the sample has waited for a batch for %s; the limit is %s", waited.Round(time.Millisecond),
+			2*maxWait)
+		if s.backlogged {
+			s.answer(Answer{Err: rpcserver.Overloaded(queue, 0)}) // as in begin
+		} else {
+			s.answer(Answer{Err: g.budget.shed(queue, s.size, now)})
 		}
 	}
 	return fresh
@@ -311,19 +448,37 @@ func transient(err error) error {
 	return err
 }
 
-// round endorses a batch, calls the callback, and submits the result. It answers the samples that are settled. It
-// returns those that may succeed in another round, and the reason why they failed in this round.
-func (g *Gateway) round(ctx context.Context, snapshot *follower.Snapshot, p *panel, batch []*Sample,
-	endorsed func()) (again []*Sample, why error) {
-	sets, again, why := g.endorse(ctx, p, batch)
-	endorsed()
+// round endorses a batch and submits the result. It answers the samples that are settled, and queues those that may
+// succeed in another round. In between, it calls polled, which takes over the samples whose poll ran out of time.
+func (g *Gateway) round(b *batcher, snapshot *follower.Snapshot, p *panel, batch []*Sample,
+	polled func(result timing, overdue []*Sample)) {
+	g.counts.batches.Add(1)
+	for _, s := range batch {
+		s.departed.Store(true)
+	}
+	ctx, span := g.traceBatch(g.drain.working, batch)
+	endorsing, cancel := context.WithTimeout(ctx, p.timeout*(roundTimeout/endorseTimeout))
+	defer cancel()
+	began := time.Now()
+	sets, again, result, why := g.endorse(endorsing, p, batch)
+
+	submitting, cancel := context.WithTimeout(ctx, roundTimeout-min(time.Since(began), endorseTimeout))
+	defer cancel()
+	if result.overdue {
+		polled(result, again)
+		again = nil
+	} else {
+		polled(result, nil)
+	}
+
 	for _, set := range sets {
-		failed, err := g.submit(ctx, snapshot, p.algorithm, set)
+		failed, err := g.submit(submitting, snapshot, p.algorithm, set)
 		if len(failed) > 0 {
 			again, why = append(again, failed...), err
 		}
 	}
-	return again, why
+	span.End(why)
+	g.retry(b, again, why, false)
 }
 
 // endorsed is a group of samples whose claims enough endorsers signed together.
@@ -335,7 +490,7 @@ type endorsed struct {
 // endorse collects endorsements for a batch, and answers the samples that the endorsers refuse. The second result
 // lists the samples that may succeed in another round. The error is the reason for their failure in this round.
 func (g *Gateway) endorse(ctx context.Context, p *panel,
-	batch []*Sample) (sets []endorsed, again []*Sample, why error) {
+	batch []*Sample) (sets []endorsed, again []*Sample, _ timing, why error) {
 	asking, span := g.Traces.Below(ctx, "gateway.endorse")
 	b := p.poll(asking, batch, g.hedgeDelay)
 	span.End(nil)
@@ -361,7 +516,7 @@ func (g *Gateway) endorse(ctx context.Context, p *panel,
 		}
 		sets = append(sets, endorsed{agreed, signed})
 	}
-	return sets, again, why
+	return sets, again, b.timing, why
 }
 
 // reportDisagreement records that endorsers disagree on a sample, once for each time that a meter sends it. The
@@ -393,10 +548,7 @@ func (g *Gateway) submit(ctx context.Context, snapshot *follower.Snapshot, algor
 	quorum := &refusal.Measurements{
 		Samples: make([]digest.Digest, len(set.samples)), Height: snapshot.Head().Height,
 		Trusted: sync.OnceValue(func() *trust.Bundle { return g.trusted(ctx) }),
-		Deliver: func(i int, receipt []byte) {
-			g.counts.certified.Add(1)
-			set.samples[i].answer(Answer{Receipt: receipt})
-		},
+		Deliver: func(i int, receipt []byte) { set.samples[i].answer(Answer{Receipt: receipt}) },
 	}
 	for i, s := range set.samples {
 		quorum.Samples[i] = s.Parsed.Digest

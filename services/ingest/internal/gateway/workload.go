@@ -17,6 +17,20 @@ const (
 	// batchGrowth bounds a raised batch limit to this multiple of the last batch. A few cheap samples do not show that
 	// a thousand will be cheap.
 	batchGrowth = 8
+
+	// minPatience is the least time that a batch may wait for its first endorsement before it is split.
+	minPatience = time.Second
+	// patienceFactor is how many times longer than a recent poll a poll may take before its batch is split.
+	patienceFactor = 4
+	// patientBytes is the size of a batch that earns it a second of patience.
+	patientBytes = 128 << 10
+
+	// costlyFactor is how many times longer than usual an endorser must compute for any of the time to be excess.
+	costlyFactor = 8
+	// costlyBatch is the excess from which a shared batch is costly. It is above the 100 ms for which an endorser may
+	// wait for its interpreter. costlyCall is the excess that then singles out a submitter.
+	costlyBatch = 150 * time.Millisecond
+	costlyCall  = 25 * time.Millisecond
 )
 
 // workload records how busy and how fast each endorser is with one algorithm (ADR 64). It is safe for concurrent use.
@@ -26,17 +40,24 @@ type workload struct {
 	mu    sync.Mutex
 	loads map[string]load // by node id; guarded by mu
 	turns uint64          // bookings so far; guarded by mu
+	peak  time.Duration   // recent peak of the duration of shared polls; guarded by mu
+	// when the newest shared poll was decided, and since when that has happened without a long pause; guarded by mu
+	decided, steadySince time.Time
+	heard                time.Time // when an endorser last answered a call; guarded by mu
 }
 
 // load is one endorser's part of a workload.
 type load struct {
-	calls      int    // calls in flight
-	batchLimit int    // samples that the endorser computes within computingTarget
-	turn       uint64 // number of its newest booking among all of the workload's bookings
+	calls      int           // calls in flight
+	batchLimit int           // samples that the endorser computes within computingTarget
+	turn       uint64        // number of its newest booking among all of the workload's bookings
+	workers    int           // samples that it computes at once, as last reported
+	usual      time.Duration // moving average of its computing time for a sample of a shared batch; 0 if unknown
+	answered   time.Time     // when the newest call that it has answered began
 }
 
 func newWorkload() *workload {
-	return &workload{freed: make(chan struct{}, 1), loads: make(map[string]load)}
+	return &workload{freed: make(chan struct{}, 1), loads: make(map[string]load), peak: minPatience}
 }
 
 // of returns an endorser's current load.
@@ -97,4 +118,93 @@ func (w *workload) learn(c *contact, samples int, computing time.Duration, worke
 		proven := max(l.batchLimit, batchGrowth*samples)
 		l.batchLimit = max(min(inTarget, proven), workers, 1)
 	})
+}
+
+// noteAnswer records that an endorser has answered a call, and returns the time by which its computing exceeded
+// costlyFactor times the usual.
+func (w *workload) noteAnswer(c *contact, call answeredCall) (excess time.Duration) {
+	w.update(c, func(l *load) {
+		w.heard = time.Now()
+		l.answered = later(l.answered, call.began)
+		l.workers = call.workers
+		// A few samples take as long as one for each worker.
+		samples := time.Duration(max(call.samples, call.workers))
+		if l.usual > 0 {
+			excess = max(call.computing-costlyFactor*samples*l.usual, 0)
+		}
+
+		switch each := max(call.computing/samples, 1); {
+		case call.apart:
+		case l.usual == 0:
+			l.usual = each
+		default: // one costly batch hardly moves the average
+			l.usual += (min(each, 2*l.usual+time.Microsecond) - l.usual) / 8
+		}
+	})
+	return excess
+}
+
+// answeredCall describes a call that an endorser has answered.
+type answeredCall struct {
+	began            time.Time
+	samples, workers int
+	computing        time.Duration
+	apart            bool // whether the call was a lane's
+}
+
+// patience returns how long a batch may wait for its first endorsement before it is split. That is several times what
+// recent polls, the batch's size and the endorsers' speed would explain.
+func (w *workload) patience(batch []*Sample, batchLimit int) time.Duration {
+	bytes := 0
+	for _, s := range batch {
+		bytes += len(s.Raw)
+	}
+	sending := time.Duration(bytes) * time.Second / patientBytes
+	computing := callsPerEndorser * computingTarget * time.Duration(len(batch)) / time.Duration(batchLimit)
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return max(minPatience, sending, patienceFactor*max(w.peak, computing))
+}
+
+// notePoll records how a shared poll ended.
+func (w *workload) notePoll(result timing, now time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case result.overdue:
+		w.peak = max(w.peak, result.took)
+	case result.decided:
+		w.peak = max(w.peak-w.peak/4, result.took)
+		if now.Sub(w.decided) > slowCall {
+			w.steadySince = now
+		}
+		w.decided = now
+	}
+}
+
+// steady reports whether the endorsers have worked for the last maxWait, so that an outage does not explain a backlog.
+func (w *workload) steady(now time.Time) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return now.Sub(w.decided) <= slowCall && now.Sub(w.steadySince) >= maxWait
+}
+
+// silence returns the time since an endorser last answered a call.
+func (w *workload) silence(now time.Time) time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return now.Sub(w.heard)
+}
+
+// slowRoom returns how many slow lanes may be at the endorsers. Each needs a worker at about two of them. There is
+// always room for two, so that one submitter cannot block the others.
+func (w *workload) slowRoom() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	workers := 0
+	for _, l := range w.loads {
+		workers += l.workers
+	}
+	return min(max(workers/2, 2), maxPipeline)
 }

@@ -1,0 +1,41 @@
+package gateway
+
+import (
+	"time"
+
+	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/platform/follower"
+	"github.com/lacre-metrology/lacre/platform/rpcerror"
+)
+
+const (
+	// futureMargin is how far beyond the bound of rule S2 a sample must be dated for the gateway to defer it. The
+	// ledger decides all closer cases.
+	futureMargin = time.Minute
+	// maxFutureDelay limits the retry delay of a deferred sample, in case the network's clocks are corrected.
+	maxFutureDelay = 5 * time.Minute
+)
+
+// deferFuture returns a transient refusal for a sample that the ledger would certainly refuse as FUTURE_DATED. The
+// gateway's clock may be behind, and the newest block may be days old. So the sample must be well ahead of both the
+// clock and a current cosignature.
+func (g *Gateway) deferFuture(snapshot *follower.Snapshot, s *Sample, now time.Time) error {
+	captured := time.Unix(0, s.Parsed.CapturedAtUnixNano)
+	if captured.Sub(now) <= futureMargin {
+		return nil
+	}
+	cosigned, known := g.liveness.ledgerTime(now)
+	if !known {
+		return nil
+	}
+
+	bound := time.Duration(snapshot.Config().Message.GetLimits().GetFutureBoundNano())
+	early := min(captured.Sub(now), captured.Sub(cosigned))
+	if early <= bound || early-bound <= futureMargin {
+		return nil
+	}
+	g.restraints.note(s.submitter, datedAhead, now)
+	err := reason.New(reason.FutureDated, "captured at %s, but the network's time is %s and a capture may be at most "+
+		"%s ahead", captured.UTC().Format(time.RFC3339), cosigned.UTC().Format(time.RFC3339), bound)
+	return rpcerror.With(err, rpcerror.RetryAfter(min(early-bound, maxFutureDelay)))
+}
