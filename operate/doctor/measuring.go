@@ -103,10 +103,12 @@ func (x *examination) measuring(ctx context.Context, contacts, replicas []*conta
 	for _, c := range replicas {
 		n.Leaderless = n.Leaderless && c.status.GetLeader() == ""
 	}
+	heldBack := make(map[string]uint64)
 	for _, c := range contacts {
 		if c.Role != recordv1.Role_ROLE_GATEWAY {
 			continue
 		}
+		heldBack[c.ID] = max(heldBack[c.ID], c.delivery.GetHeldBack())
 		answers := c.hasPinnedKey() && c.probed.handshake == nil && (c.obstacle == nil || c.obstacle.certain)
 		g := health.Gateway{ID: c.ID, Answers: answers, Short: c.short,
 			CutOff: c.cutOff, Active: c.delivery.GetActive(), Stuck: c.delivery.GetStuck()}
@@ -121,6 +123,12 @@ func (x *examination) measuring(ctx context.Context, contacts, replicas []*conta
 	for _, g := range n.Gateways {
 		if found, remedy := g.StuckMeters(); found != "" {
 			x.add(g.ID, "delivery", Warn, remedy, "%s", found)
+		}
+		if meters := heldBack[g.ID]; meters > 0 {
+			x.add(g.ID, "shares", Warn, "its log names the meters (journalctl -u lacre-ingest@"+g.ID+"); "+
+				"docs/operate/incidents.md#a-meter-is-held-back",
+				"%s holds back %d of its meters for sending too much, or samples that are costly or dated in the future",
+				g.ID, meters)
 		}
 	}
 	if snapshot != nil {

@@ -154,7 +154,7 @@ var Reasons = []Entry{
 		"A statement on the ledger ended the registration of the caller's key, or replaced the key (rule N1).",
 		"Use the newer key, or contact the signer of the statement that the detail names."},
 	{reason.Overloaded, codes.ResourceExhausted, false, "A bounded queue is full.",
-		"Retry after the delay given in the response."},
+		"Retry after the delay in the response, or back off if it has none."},
 	{reason.NotLeader, codes.Unavailable, false, "This replica is not the leader, and could not forward the request.",
 		"Try the leader named in the response, or any other replica."},
 	{reason.NotReady, codes.Unavailable, false,

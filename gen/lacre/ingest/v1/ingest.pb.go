@@ -153,7 +153,8 @@ type Refusal struct {
 	Detail string `protobuf:"bytes,2,opt,name=detail,proto3" json:"detail,omitempty"`
 	// permanent means that sending the same sample again cannot help.
 	Permanent bool `protobuf:"varint,3,opt,name=permanent,proto3" json:"permanent,omitempty"`
-	// retry_after_millis is how long to wait before retrying, if the refusal is not permanent.
+	// retry_after_millis is how long to wait before retrying, if the refusal is not permanent. It is 0 if the gateway
+	// knows no delay, and the meter should then back off.
 	RetryAfterMillis uint32 `protobuf:"varint,4,opt,name=retry_after_millis,json=retryAfterMillis,proto3" json:"retry_after_millis,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -630,7 +631,10 @@ type Delivery struct {
 	// active is the number of meters that had samples to deliver.
 	Active uint64 `protobuf:"varint,1,opt,name=active,proto3" json:"active,omitempty"`
 	// stuck is the number of active meters that keep retrying without getting a new receipt.
-	Stuck         uint64 `protobuf:"varint,2,opt,name=stuck,proto3" json:"stuck,omitempty"`
+	Stuck uint64 `protobuf:"varint,2,opt,name=stuck,proto3" json:"stuck,omitempty"`
+	// held_back is the number of meters that the gateway has held back in the last minute, so that they do not delay
+	// others. It is 0 in releases up to 0.5.0.
+	HeldBack      uint64 `protobuf:"varint,3,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -675,6 +679,13 @@ func (x *Delivery) GetActive() uint64 {
 func (x *Delivery) GetStuck() uint64 {
 	if x != nil {
 		return x.Stuck
+	}
+	return 0
+}
+
+func (x *Delivery) GetHeldBack() uint64 {
+	if x != nil {
+		return x.HeldBack
 	}
 	return 0
 }
@@ -1307,10 +1318,11 @@ const file_lacre_ingest_v1_ingest_proto_rawDesc = "" +
 	" \x01(\x04H\x00R\abacklog\x88\x01\x01\x12#\n" +
 	"\rwith_delivery\x18\v \x01(\bR\fwithDeliveryB\n" +
 	"\n" +
-	"\b_backlog\"8\n" +
+	"\b_backlog\"U\n" +
 	"\bDelivery\x12\x16\n" +
 	"\x06active\x18\x01 \x01(\x04R\x06active\x12\x14\n" +
-	"\x05stuck\x18\x02 \x01(\x04R\x05stuck\"\x91\x01\n" +
+	"\x05stuck\x18\x02 \x01(\x04R\x05stuck\x12\x1b\n" +
+	"\theld_back\x18\x03 \x01(\x04R\bheldBack\"\x91\x01\n" +
 	"\x0fGetHeadResponse\x12\x14\n" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\x121\n" +
 	"\x05place\x18\x02 \x01(\v2\x1b.lacre.ingest.v1.MeterPlaceR\x05place\x125\n" +

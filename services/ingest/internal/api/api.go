@@ -99,7 +99,8 @@ func (s *Server) GetHead(ctx context.Context, request *ingestv1.GetHeadRequest) 
 	}
 	if request.GetWithDelivery() {
 		d := s.gateway.Delivery()
-		response.Delivery = &ingestv1.Delivery{Active: uint64(d.Active), Stuck: uint64(d.Stuck)}
+		response.Delivery = &ingestv1.Delivery{Active: uint64(d.Active), Stuck: uint64(d.Stuck),
+			HeldBack: uint64(s.gateway.HeldBack())}
 	}
 	if id := request.GetMeterId(); id != "" && (caller.Role == identity.RolePublic || caller.ReadsMeter(id) ||
 		!config.Restricted()) {
