@@ -251,7 +251,7 @@ func (t *trip) leaveEndorsers() {
 	t.batcher.launchLanes()
 }
 
-// release lets the lane start its next trip, or closes the lane if nothing speaks against its submitter. Further calls
+// release lets the lane start its next trip, or closes the lane if its submitter is no longer suspected. Further calls
 // do nothing.
 func (t *trip) release() {
 	b, l := t.batcher, t.lane

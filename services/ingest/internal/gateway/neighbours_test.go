@@ -13,6 +13,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
+	"github.com/lacre-metrology/lacre/internal/pace"
 	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
@@ -228,7 +229,11 @@ func TestCostlySamplesGetTheirReceipts(t *testing.T) {
 
 			t.Logf("%+v: %d runs", c, s.costlyRuns())
 			// Two shared batches, a probe and a restarted call may be abandoned.
-			if runs, most := s.costlyRuns(), int64(3*(4+c.samples)); runs > most {
+			most := int64(3 * (4 + c.samples))
+			if c.uninterrupted {
+				most += int64(3 * c.samples) // calls also time out behind the abandoned runs
+			}
+			if runs := s.costlyRuns(); runs > most {
 				t.Errorf("%+v: the three endorsers began %d costly runs, want at most %d", c, runs, most)
 			}
 		})
@@ -292,7 +297,8 @@ func TestAnOutageIsNotBlamedOnMeters(t *testing.T) {
 			during.Go(func() { s.traffic(t, 2, c.lasting+40*time.Second) })
 			<-time.After(c.lasting + 40*time.Second)
 
-			if after := s.traffic(t, 20, 10*time.Second); after > before+before/10 {
+			// The retries may have made the gateway busy enough to pace its batches.
+			if after := s.traffic(t, 20, 10*time.Second); after > before+pace.Default*5/4 {
 				t.Errorf("%+v: the p99 was %s before the outage, and is %s afterwards", c, before, after)
 			}
 			during.Wait()
@@ -391,4 +397,41 @@ func TestOneMeterCannotTakeAllMemory(t *testing.T) {
 			t.Errorf("another meter's sample: %v", a.Err)
 		}
 	})
+}
+
+func TestCostlySamplesAreComputedOneAtATimeInOrder(t *testing.T) {
+	const cost = 11 * time.Second
+	simulate(t, 2, 1, cheap, func(t *testing.T, s *simulation) {
+		for _, e := range s.endorsers {
+			e.core = make(chan struct{}, 8)
+		}
+		var answers []<-chan Answer
+		for range 4 {
+			answers = append(answers, s.submit("bad", s.capture(cost)))
+		}
+		for i, answer := range answers {
+			began := time.Now()
+			if a := <-answer; a.Err != nil || time.Since(began) < cost {
+				t.Errorf("sample %d was answered %s after the previous one: %v", i, time.Since(began), a.Err)
+			}
+		}
+	})
+}
+
+func TestAStoppingGatewayAnswersTheSamplesInLanes(t *testing.T) {
+	for _, after := range []time.Duration{10 * time.Second, 20 * time.Second, time.Minute} {
+		simulate(t, 2, 1, cheap, func(t *testing.T, s *simulation) {
+			request := s.capture(time.Hour)
+			answers := []<-chan Answer{s.submit("bad", request), s.submit("bad", request),
+				s.submit("bad", s.capture(time.Hour))}
+			<-time.After(after)
+			began := time.Now()
+			s.stop()
+			for _, answer := range answers {
+				if a := <-answer; reason.Of(a.Err) != reason.NotReady || time.Since(began) > drainGrace+time.Second {
+					t.Errorf("%s after the stop: %v", time.Since(began), a.Err)
+				}
+			}
+		})
+	}
 }

@@ -241,15 +241,19 @@ func algorithmOf(snapshot *follower.Snapshot, meter *state.Enrolled, s *Sample) 
 func (g *Gateway) enter(s *Sample, algorithm digest.Digest, traceparent string) error {
 	g.mu.Lock()
 	now := time.Now()
+	s.accepted = now
 	known, remembered := g.open.outcomes.Get(s.key)
 	settled := remembered && now.Before(known.until)
 	var err error
-	if original := g.original(s, now); settled {
+	switch original := g.original(s, now); {
+	case settled:
 		err = g.accept(s)
-	} else if original != nil {
+	case original != nil:
 		err = g.join(s, original)
-	} else if s.batcher, err = g.begin(s, algorithm); err == nil {
-		g.open.originals[s.key] = s
+	default:
+		if s.batcher, err = g.begin(s, algorithm); err == nil {
+			g.open.originals[s.key] = s
+		}
 	}
 	if err == nil {
 		g.trace(s, traceparent) // under the lock, because a copy can be answered as soon as that is released
@@ -308,7 +312,6 @@ func (g *Gateway) accept(s *Sample) error {
 		return stopping()
 	}
 	s.number = g.counts.taken.Add(1)
-	s.accepted = time.Now()
 	g.open.heldBy[s.submitter] += s.size
 	s.settle = func() {
 		g.counts.answered.Add(1)
