@@ -127,8 +127,8 @@ func (x *examination) measuring(ctx context.Context, contacts, replicas []*conta
 		if meters := heldBack[g.ID]; meters > 0 {
 			x.add(g.ID, "shares", Warn, "its log names the meters (journalctl -u lacre-ingest@"+g.ID+"); "+
 				"docs/operate/incidents.md#a-meter-is-held-back",
-				"%s holds back %d of its meters for sending too much, or samples that are costly or dated in the future",
-				g.ID, meters)
+				"%s holds back %d of its meters for sending too much, or samples that are costly or dated in the "+
+					"future", g.ID, meters)
 		}
 	}
 	if snapshot != nil {

@@ -57,8 +57,8 @@ func (s *Service) gauges() *admin.Gauges {
 		func(emit func(float64, ...string)) { emit(float64(s.gateway.Delivery().Active)) })
 	g.Gauge("lacre_ingest_stuck_meters", "Active meters that keep trying to deliver and get no new receipt.", nil,
 		func(emit func(float64, ...string)) { emit(float64(s.gateway.Delivery().Stuck)) })
-	g.Gauge("lacre_ingest_held_back_meters", "Meters held back in the last minute so that they do not delay others.", nil,
-		func(emit func(float64, ...string)) { emit(float64(s.gateway.HeldBack())) })
+	g.Gauge("lacre_ingest_held_back_meters", "Meters held back in the last minute so that they do not delay others.",
+		nil, func(emit func(float64, ...string)) { emit(float64(s.gateway.HeldBack())) })
 	g.Gauge("lacre_ingest_answering_replicas", "Replicas that responded to this gateway's last probe.", nil,
 		func(emit func(float64, ...string)) { emit(float64(s.health.answered.Load())) })
 	collected := func(value func(evidence.Collected) uint64) func(emit func(float64, ...string)) {

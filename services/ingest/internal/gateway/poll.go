@@ -194,7 +194,8 @@ func (q *polling) call(ctx context.Context, member int) reply {
 	switch {
 	case p.apart:
 	case workers == 0 && took >= q.hedgeDelay:
-		p.work.learn(c, samples, took, workers) // the endorser has reported nothing, so the batch may have been too large
+		// The endorser has reported nothing, so the batch may have been too large.
+		p.work.learn(c, samples, took, workers)
 	case err == nil:
 		p.work.learn(c, samples, computing, workers)
 	}

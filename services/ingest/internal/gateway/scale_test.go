@@ -210,7 +210,8 @@ func (s *simulation) capture(cost time.Duration) *ingestv1.SubmitRequest {
 	serial := make([]byte, signature.Size)
 	binary.BigEndian.PutUint64(serial, uint64(cost))
 	binary.BigEndian.PutUint64(serial[8:], s.serial.Add(1))
-	return &ingestv1.SubmitRequest{Header: s.request.GetHeader(), Signature: serial, RawVector: s.request.GetRawVector()}
+	return &ingestv1.SubmitRequest{Header: s.request.GetHeader(), Signature: serial,
+		RawVector: s.request.GetRawVector()}
 }
 
 func costOf(sample *computev1.SignedSample) time.Duration {

@@ -288,7 +288,8 @@ func (g *Gateway) begin(s *Sample, algorithm digest.Digest) (*batcher, error) {
 	free := g.budget.size() - int(g.budget.held())
 	queue, blamed := b.overShare(s.submitter, now)
 	if held := g.open.heldBy[s.submitter]; held > free {
-		queue = fmt.Sprintf("samples from %s use %d bytes, and only %d are left for the others", s.submitter, held, free)
+		queue = fmt.Sprintf("samples from %s use %d bytes, and only %d are left for the others", s.submitter, held,
+			free)
 		blamed = b.work.steady(now)
 	}
 	if queue != "" {
@@ -428,8 +429,8 @@ func (g *Gateway) shedStale(batch []*Sample) []*Sample {
 			fresh = append(fresh, s)
 			continue
 		}
-		queue := fmt.Sprintf("the sample has waited for a batch for %s; the limit is %s", waited.Round(time.Millisecond),
-			2*maxWait)
+		queue := fmt.Sprintf("the sample has waited for a batch for %s; the limit is %s",
+			waited.Round(time.Millisecond), 2*maxWait)
 		if s.backlogged {
 			s.answer(Answer{Err: rpcserver.Overloaded(queue, 0)}) // as in begin
 		} else {
@@ -460,7 +461,7 @@ func (g *Gateway) round(b *batcher, snapshot *follower.Snapshot, p *panel, batch
 		s.departed.Store(true)
 	}
 	ctx, span := g.traceBatch(g.drain.working, batch)
-	endorsing, cancel := context.WithTimeout(ctx, p.timeout*(roundTimeout/endorseTimeout))
+	endorsing, cancel := context.WithTimeout(ctx, 3*p.timeout) // a group may need a second poll
 	defer cancel()
 	began := time.Now()
 	sets, again, result, why := g.endorse(endorsing, p, batch)

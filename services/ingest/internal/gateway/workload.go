@@ -128,12 +128,12 @@ func (w *workload) noteAnswer(c *contact, call answeredCall) (excess time.Durati
 		l.answered = later(l.answered, call.began)
 		l.workers = call.workers
 		// A few samples take as long as one for each worker.
-		samples := time.Duration(max(call.samples, call.workers))
+		samples := max(call.samples, call.workers)
 		if l.usual > 0 {
-			excess = max(call.computing-costlyFactor*samples*l.usual, 0)
+			excess = max(call.computing-time.Duration(costlyFactor*samples)*l.usual, 0)
 		}
 
-		switch each := max(call.computing/samples, 1); {
+		switch each := max(call.computing/time.Duration(samples), 1); {
 		case call.apart:
 		case l.usual == 0:
 			l.usual = each
