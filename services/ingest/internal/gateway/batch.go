@@ -104,6 +104,9 @@ func (b *batcher) add(samples ...*Sample) {
 		}
 		s.followUp = s.Parsed != nil && b.pacer.noteSample(s.Parsed.MeterID, now)
 		b.push(s, now)
+		if s.backlogged {
+			b.vet(s.submitter, now)
+		}
 	}
 	b.launch()
 	b.launchLanes()

@@ -14,6 +14,8 @@ const (
 	futureMargin = time.Minute
 	// maxFutureDelay limits the retry delay of a deferred sample, in case the network's clocks are corrected.
 	maxFutureDelay = 5 * time.Minute
+	// futureSlack is added to that delay, because a block's time lags a little behind the replicas' clocks.
+	futureSlack = 5 * time.Second
 )
 
 // deferFuture returns a transient refusal for a sample that the ledger would certainly refuse as FUTURE_DATED. The
@@ -37,5 +39,11 @@ func (g *Gateway) deferFuture(snapshot *follower.Snapshot, s *Sample, now time.T
 	g.restraints.note(s.submitter, datedAhead, now)
 	err := reason.New(reason.FutureDated, "captured at %s, but the network's time is %s and a capture may be at most "+
 		"%s ahead", captured.UTC().Format(time.RFC3339), cosigned.UTC().Format(time.RFC3339), bound)
-	return rpcerror.With(err, rpcerror.RetryAfter(min(early-bound, maxFutureDelay)))
+	delay := early - bound
+	if delay <= maxFutureDelay-futureSlack {
+		delay += futureSlack
+	} else { // the sample must not return within the margin, where it would be computed in vain
+		delay = min(delay-2*futureMargin, maxFutureDelay)
+	}
+	return rpcerror.With(err, rpcerror.RetryAfter(delay))
 }

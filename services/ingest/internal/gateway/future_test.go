@@ -73,10 +73,10 @@ func TestADeferredSampleIsComputedOnceWhenItsTimeHasCome(t *testing.T) {
 			}
 		}()
 
-		captured := time.Now().Add(time.Hour)
+		captured := time.Now().Add(time.Hour + futureMargin/2) // twelve full delays would end within the margin
 		s.redate(t, captured)
 		receipt := s.send(ctx, "bad", s.capture(0))
-		if _, computed := s.computed(); !receipt || computed != 2 || time.Since(captured).Abs() > 2*futureMargin {
+		if _, computed := s.computed(); !receipt || computed != 2 || time.Since(captured).Abs() > 10*time.Second {
 			t.Errorf("receipt %v with %d results, %s after the capture time", receipt, computed, time.Since(captured))
 		}
 	})

@@ -5,6 +5,10 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/lacre-metrology/lacre/core/cache"
 )
 
 const (
@@ -26,6 +30,12 @@ const (
 
 	// blameExcess is the excess of consecutive calls for which a submitter is blamed. One call counts for at most half.
 	blameExcess = time.Second
+
+	// A submitter that has vetBacklog samples waiting is vetted, at most once in costlyFor. Only vetsPerSecond
+	// submitters are vetted each second, because after an outage every meter has a backlog.
+	vetBacklog    = 3
+	vetsPerSecond = 2
+	vettedKept    = 1 << 11
 
 	// maxSlowBacklog is the number of samples that may wait in a slow lane.
 	maxSlowBacklog = 64
@@ -57,8 +67,19 @@ type lanes struct {
 	probing  int     // trips at the endorsers of lanes that are not slow
 	crawling int     // those of slow lanes
 	trips    int     // trips that have not ended
+
+	vetted   cache.Recent[string, time.Time] // when each submitter was last vetted
+	vetLimit *rate.Limiter
+
 	// send runs in a separate goroutine for each trip, and returns when the trip is finished.
 	send func(*trip)
+}
+
+// start lets the lanes send their trips, and vet backlogs.
+func (l *lanes) start(send func(*trip)) {
+	l.send = send
+	l.vetted.Limit = vettedKept
+	l.vetLimit = rate.NewLimiter(vetsPerSecond, vetsPerSecond)
 }
 
 // trip is one batch of a lane.
@@ -133,6 +154,21 @@ func (b *batcher) suspect(batch []*Sample) {
 		b.openLane(s.submitter, now)
 	}
 	b.launchLanes()
+}
+
+// vet computes the oldest sample of a new backlog alone. A broken meter usually has many costly samples, and is then
+// found before they delay a shared batch. The caller holds mu, and then calls launchLanes.
+func (b *batcher) vet(submitter string, now time.Time) {
+	if b.lanes.vetLimit == nil || b.shares[submitter].samples != vetBacklog {
+		return
+	}
+	if last, ok := b.lanes.vetted.Get(submitter); ok && now.Sub(last) < costlyFor {
+		return
+	}
+	if b.lanes.vetLimit.AllowN(now, 1) {
+		b.lanes.vetted.Put(submitter, now)
+		b.openLane(submitter, now).waiting[0].suspect = true
+	}
 }
 
 func (b *batcher) dropExpiredLanes() {

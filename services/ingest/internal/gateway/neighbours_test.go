@@ -333,13 +333,14 @@ func TestOneHostileMeterAtMostDoublesTheLatencyOfOthers(t *testing.T) {
 	for name, c := range map[string]struct {
 		perSample time.Duration
 		hostile   func(context.Context, *simulation)
+		trickles  bool // its first samples come singly, and delay a shared batch
 	}{
-		"five samples of 11 s":      {cheap, backlog(5, 11*time.Second)},
-		"a flood of samples of 1 h": {cheap, flood(50, time.Hour)},
-		"samples of 300 ms":         {cheap, flood(3, 300*time.Millisecond)},
-		"a backlog of 40 ms each":   {cheap, backlog(64, 40*time.Millisecond)},
-		"a flood beyond capacity":   {4500 * time.Microsecond, flood(400, 0)},
-		"a backlog beyond capacity": {4500 * time.Microsecond, backlog(1000, 0)},
+		"five samples of 11 s":      {cheap, backlog(5, 11*time.Second), false},
+		"a flood of samples of 1 h": {cheap, flood(50, time.Hour), true},
+		"samples of 300 ms":         {cheap, flood(3, 300*time.Millisecond), true},
+		"a backlog of 40 ms each":   {cheap, backlog(64, 40*time.Millisecond), false},
+		"a flood beyond capacity":   {4500 * time.Microsecond, flood(400, 0), false},
+		"a backlog beyond capacity": {4500 * time.Microsecond, backlog(1000, 0), false},
 	} {
 		simulate(t, 3, 1, c.perSample, func(t *testing.T, s *simulation) {
 			defer s.stop()
@@ -355,7 +356,7 @@ func TestOneHostileMeterAtMostDoublesTheLatencyOfOthers(t *testing.T) {
 			onset := s.traffic(t, 170, 5*time.Second)
 			beside := s.traffic(t, 170, 25*time.Second)
 			t.Logf("%s: p99 %s alone, %s in the first 5 s, then %s", name, alone, onset, beside)
-			if beside > 2*alone || onset > 3*time.Second {
+			if beside > 2*alone || onset > 3*time.Second || onset > 2*alone && !c.trickles {
 				t.Errorf("%s delays the others too much", name)
 			}
 			s.checkBlame(t, "bad")

@@ -84,7 +84,7 @@ type Sample struct {
 	backlogged bool    // whether it was queued behind another sample of its submitter
 
 	apart     bool // whether it has been in a lane
-	suspect   bool // whether it was in an overdue batch, and must be computed alone
+	suspect   bool // whether it must be computed alone
 	long      bool // whether it has exceeded timeLimit before
 	overruns  int  // how often it did so while the endorsers worked
 	restarted bool // whether a poll for it was restarted
@@ -281,7 +281,7 @@ func (g *Gateway) begin(s *Sample, algorithm digest.Digest) (*batcher, error) {
 	b := g.batchers[algorithm]
 	if b == nil {
 		b = newBatcher(algorithm, g.Interval, g.process)
-		b.lanes.send = g.processApart
+		b.lanes.start(g.processApart)
 		g.batchers[algorithm] = b // the ledger's registrations bound the number of algorithms
 	}
 
