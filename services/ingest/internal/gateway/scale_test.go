@@ -172,9 +172,11 @@ func simulate(t *testing.T, organisations, each int, perSample time.Duration, f 
 				t.Errorf("%s still has %d calls", c.NodeID(), calls)
 			}
 		}
+		s.gateway.mu.Lock()
 		if open := s.gateway.open; len(open.originals) != 0 || len(open.heldBy) != 0 {
 			t.Errorf("the idle gateway has %d samples, and memory for %v", len(open.originals), open.heldBy)
 		}
+		s.gateway.mu.Unlock()
 		if stats := s.gateway.Stats(); stats.Flying != 0 || stats.Queued != 0 || stats.HeldBytes != 0 {
 			t.Errorf("the idle gateway has %+v", stats)
 		}
