@@ -14,11 +14,15 @@ type backgroundChecks struct {
 	ctx       context.Context // the checks' context, which only stop ends
 	stop      context.CancelFunc
 	quickFuel atomic.Uint64 // a check of at most this much fuel is expected to end within Config.CrossCheckWait
-	alone     atomic.Bool   // whether a check of more fuel is running
+	slow      atomic.Int32  // running checks that are expected or have proved to be slow
 }
+
+// firstQuickFuel is a program's quickFuel before any check has ended. It takes the interpreter a few milliseconds.
+const firstQuickFuel = 16 * interpretedSlice
 
 func newBackgroundChecks() *backgroundChecks {
 	b := new(backgroundChecks)
+	b.quickFuel.Store(firstQuickFuel)
 	b.ctx, b.stop = context.WithCancel(context.Background())
 	return b
 }
@@ -31,13 +35,18 @@ func (b *backgroundChecks) wait(ctx context.Context) {
 	b.running.Wait()
 }
 
-// learn updates quickFuel from the duration of a check.
-func (b *backgroundChecks) learn(result Result, took, wait time.Duration) {
+// learn updates quickFuel from the duration of a check. While the program is indebted, it can only lower quickFuel.
+// Otherwise inputs that are slow for their fuel would be checked beyond the budget.
+func (b *backgroundChecks) learn(result Result, took, wait time.Duration, indebted bool) {
 	if result.Outcome != Completed && result.Outcome != OutOfFuel {
 		return // other failures report more fuel than they used
 	}
 	fuel := float64(result.FuelUsed) * float64(wait) / float64(max(took, 1))
-	b.quickFuel.Store(uint64(min(fuel, MaxFuel)))
+	quickFuel := uint64(min(fuel, MaxFuel))
+	if indebted {
+		quickFuel = min(quickFuel, b.quickFuel.Load())
+	}
+	b.quickFuel.Store(quickFuel)
 }
 
 // compareInBackground is like compare, but returns the compiler's result if the check outlasts Config.CrossCheckWait.
@@ -48,7 +57,7 @@ func (p *Program) compareInBackground(ctx context.Context, input []byte, fuelLim
 	compiled Result) (Result, error) {
 	checks := p.background
 	alone := compiled.FuelUsed > checks.quickFuel.Load()
-	if alone && (p.engine.budget.indebted(p) || checks.alone.Swap(true)) {
+	if alone && (p.engine.budget.indebted(p) || !checks.slow.CompareAndSwap(0, 1)) {
 		return compiled, nil
 	}
 
@@ -65,11 +74,14 @@ func (p *Program) compareInBackground(ctx context.Context, input []byte, fuelLim
 	checks.running.Go(func() {
 		result, err := p.compareAndPay(input, fuelLimit, expected)
 		if alone {
-			checks.alone.Store(false)
+			checks.slow.Add(-1)
 		}
 		select {
 		case checked <- outcome{result, err}:
 		case <-gaveUp:
+			if !alone {
+				checks.slow.Add(-1)
+			}
 			if err == nil && !result.Equal(expected) {
 				notifyDiverged(ctx, true)
 			}
@@ -83,10 +95,11 @@ func (p *Program) compareInBackground(ctx context.Context, input []byte, fuelLim
 		}
 		return o.result, o.err
 	case <-time.After(p.engine.config.CrossCheckWait):
-		close(gaveUp)
-		if !alone {
-			checks.quickFuel.Store(compiled.FuelUsed / 2) // the expectation was wrong
+		if !alone { // the expectation was wrong
+			checks.quickFuel.Store(compiled.FuelUsed / 2)
+			checks.slow.Add(1)
 		}
+		close(gaveUp)
 		return compiled, nil
 	}
 }
@@ -105,7 +118,7 @@ func (p *Program) compareAndPay(input []byte, fuelLimit uint64, compiled Result)
 		budget.charge(compiled.Refused(), took)
 	}
 	if err == nil {
-		p.background.learn(result, took, wait)
+		p.background.learn(result, took, wait, budget.indebted(p))
 	}
 	return result, err
 }

@@ -187,6 +187,55 @@ func TestACostlySampleLeavesItsModulesCheapCallsChecked(t *testing.T) {
 	})
 }
 
+func TestCheapCallsAreCheckedIfTheFirstCallIsCostly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := load(t, newEngine(t, Config{CrossCheckWait: checkWait}), countDown(returns(0, w.I64Const(7))))
+		withFault(p, unchanged)
+		p.authority = metered{p.authority}
+		checkedWithin(t, p, iterations(40_000), 1)
+		if !checkedWithin(t, p, iterations(1), 1) {
+			t.Error("a cheap call was not checked during the slow check")
+		}
+		<-time.After(time.Minute) // the slow check ends
+	})
+}
+
+// slowOnInput is an engine that takes a simulated second for one input, and no time for any other.
+type slowOnInput struct {
+	executor
+	input     []byte
+	slowCalls atomic.Int64
+}
+
+func (s *slowOnInput) execute(ctx context.Context, input []byte, fuelLimit uint64) (Result, error) {
+	if bytes.Equal(input, s.input) {
+		s.slowCalls.Add(1)
+		<-time.After(time.Second)
+	}
+	return s.executor.execute(ctx, input, fuelLimit)
+}
+
+func TestChecksThatAreSlowerThanTheirFuelKeepToTheBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const share, rounds = 0.1, 100
+		e := newEngine(t, Config{CrossCheckWait: checkWait})
+		e.budget = newBudget(share, time.Now)
+		p := load(t, e, countDown(returns(0, w.I64Const(7))))
+		withFault(p, unchanged)
+		interpreter := &slowOnInput{executor: p.authority, input: iterations(100)}
+		p.authority = interpreter
+		began := time.Now()
+		for range rounds {
+			checkedWithin(t, p, iterations(1), 1)
+			checkedWithin(t, p, interpreter.input, 1)
+		}
+		allowed := int64(share*time.Since(began).Seconds()) + 2
+		if calls := interpreter.slowCalls.Load(); calls == 0 || calls > allowed {
+			t.Errorf("%d checks of a second each, want 1 to %d", calls, allowed)
+		}
+	})
+}
+
 func TestADivergenceIsReportedToItsOwnCall(t *testing.T) {
 	cases := map[string]struct {
 		config Config
