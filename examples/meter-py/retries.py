@@ -16,6 +16,7 @@ MAX_BACKOFF = 30.0
 MAX_HINT = 300.0
 # Later samples overtake a deferred one, which leaves a gap in the meter's counters. The ledger allows 64 by default.
 WINDOW = 16
+KEEP_ORDER = 30.0  # seconds for which later samples wait, so that a brief overload leaves no gap
 
 Result = TypeVar("Result")
 
@@ -51,13 +52,24 @@ class Pending:
     sample: Path
     due: float = float("-inf")  # on the monotonic clock
     backoff: float = FIRST_BACKOFF
+    keeps_order_until: float = float("inf")  # set by its first deferral
+
+
+def next_to_send(queue: Sequence[Pending]) -> Pending:
+    """Returns the sample that is due first, among those that need not wait for an earlier one."""
+    candidates = []
+    for pending in queue[:WINDOW]:
+        candidates.append(pending)
+        if pending.due <= pending.keeps_order_until:
+            break
+    return min(candidates, key=lambda pending: pending.due)
 
 
 def retry_each(samples: Sequence[Path], submit: Callable[[Path], Optional[float]]) -> None:
     """Submits each sample until submit returns None. Any other result is a retry hint in seconds, or 0 for none."""
     queue = [Pending(sample) for sample in samples]
     while queue:
-        first = min(queue[:WINDOW], key=lambda pending: pending.due)
+        first = next_to_send(queue)
         time.sleep(max(0.0, first.due - time.monotonic()))
         hint = submit(first.sample)
         if hint is None:
@@ -66,4 +78,5 @@ def retry_each(samples: Sequence[Path], submit: Callable[[Path], Optional[float]
 
         delay = random.uniform(first.backoff / 2, first.backoff)  # so that meters do not retry together
         first.due = time.monotonic() + max(delay, min(hint, MAX_HINT))
+        first.keeps_order_until = min(first.keeps_order_until, time.monotonic() + KEEP_ORDER)
         first.backoff = min(2 * first.backoff, MAX_BACKOFF)

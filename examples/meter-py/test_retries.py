@@ -131,6 +131,15 @@ class TestBackoff(unittest.TestCase):
         self.assertEqual(attempts.pop(0), [0, 300, 600])
         self.assertEqual(list(attempts.values()), [[0]] * 39)
 
+    def test_a_brief_overload_keeps_the_order(self) -> None:
+        attempts = simulate(5, lambda number, now: 0 if number == 0 and now < 10 else None)
+        accepted = attempts.pop(0)[-1]
+        self.assertEqual(list(attempts.values()), [[accepted]] * 4)
+
+    def test_a_sample_that_stays_pending_is_overtaken(self) -> None:
+        attempts = simulate(2, lambda number, now: 0 if number == 0 and now < 200 else None)
+        self.assertLessEqual(attempts[1][0], retries.KEEP_ORDER)
+
     def test_gaps_are_bounded(self) -> None:
         attempts = simulate(200, lambda number, now: 60 if number % 2 == 0 and now == 0 else None)
         overtaken: Set[int] = {number for number, times in attempts.items() if len(times) > 1}
