@@ -100,7 +100,7 @@ func (p *Program) run(ctx context.Context, input []byte, fuelLimit uint64) (Resu
 }
 
 // runCompiled runs a call on the compiler. The standalone form is up to 6 % faster than the sliced form, but cannot be
-// interrupted, so it gets only one slice of fuel. A call that needs more starts again in the sliced form, and later
+// interrupted, so it gets only one slice of fuel. A call that needs more restarts in the sliced form, and later
 // calls start there for as long as they need more too.
 func (p *Program) runCompiled(ctx context.Context, input []byte, fuelLimit uint64) (Result, error) {
 	if !p.long.Load() {

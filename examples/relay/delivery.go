@@ -15,8 +15,8 @@ import (
 const (
 	maxBackoff = 30 * time.Second
 	maxHint    = 5 * time.Minute // cap on the delay that a gateway can request
-	// holdAtMost is how long later samples wait for a sample that the gateway defers. After a brief overload, the
-	// samples therefore still arrive in order.
+	// holdAtMost is how long later samples wait for a sample that the gateway defers, unless maxOvertaken is reached.
+	// After a brief overload, the samples therefore still arrive in order.
 	holdAtMost = 30 * time.Second
 	// maxOvertaken bounds the samples that later ones may overtake. Each can leave a gap in the meter's counters,
 	// and the ledger allows 64 by default.
@@ -42,8 +42,8 @@ func failedAttempt(err error) attempt {
 // backoff computes the delays between the attempts for one sample.
 type backoff struct{ limit time.Duration }
 
-// next returns the delay after an attempt. It doubles with each deferral, and is random so that relays do not retry
-// together. It does not grow during an outage, because gRPC already backs off between its attempts to connect.
+// next returns the delay after an attempt. The delay doubles with each deferral, and is random so that relays do not
+// retry together. It does not grow during an outage, because gRPC already backs off between its attempts to connect.
 func (b *backoff) next(a attempt) time.Duration {
 	if !a.deferred {
 		return retryAfter

@@ -197,7 +197,7 @@ func (s *Service) closeEngine(ctx context.Context) error {
 	defer cancel()
 	err := s.engine.Close(ctx)
 	if ctx.Err() != nil {
-		s.node.Log.InfoContext(ctx, "stopping while the sandbox still runs a module", "waited", closeWait)
+		s.node.Log.InfoContext(ctx, "stopped unfinished cross-checks", "waited", closeWait)
 	}
 	return err
 }

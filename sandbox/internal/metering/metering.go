@@ -47,8 +47,6 @@ const (
 	kindGlobal   = 3
 )
 
-const sectionImport = 2
-
 // State is a mutable global of the original module.
 type State struct {
 	Export string // name in the rewritten module
@@ -107,7 +105,7 @@ func rewrite(m *profile.Module, sliced bool) []byte {
 
 	b := []byte("\x00asm\x01\x00\x00\x00")
 	b = section(b, profile.SectionType, types)
-	b = section(b, sectionImport, imports)
+	b = section(b, profile.SectionImport, imports)
 	b = section(b, profile.SectionFunction, m.Section(profile.SectionFunction))
 	b = section(b, profile.SectionMemory, m.Section(profile.SectionMemory))
 	b = section(b, profile.SectionGlobal, extended(m.Section(profile.SectionGlobal), addedCount, added.entries(m)))

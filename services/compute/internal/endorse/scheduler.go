@@ -31,7 +31,7 @@ const (
 // errNoMemory stops a run that has become long while the memory for long runs is used up.
 var errNoMemory = errors.New("no memory for another long run")
 
-// Scheduler shares cores among batches. The batch that has used the least time goes first, so a short batch does not
+// Scheduler shares cores among batches. Batches that have used less time go first, so a short batch does not
 // wait for a long run. It is safe for concurrent use.
 type Scheduler struct {
 	cores       int
@@ -96,7 +96,7 @@ func (s *Scheduler) each(ctx context.Context, jobs int, work func(w *worker, job
 // run calls attempt, which runs an instance of the given size and calls pause between its slices.
 //
 // A paused run keeps its instance, so a run must reserve memory when it becomes long. If there is none, pause fails.
-// The worker then waits for memory without a core or an instance, and starts again. That loses one quantum of work.
+// The worker then waits for memory without a core or an instance, and restarts. That loses one quantum of work.
 func (w *worker) run(ctx context.Context, instanceBytes int64, attempt func(pause func() error) error) error {
 	memory := w.scheduler.memory
 	reserved := false

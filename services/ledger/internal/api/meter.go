@@ -203,7 +203,7 @@ func (p *pager) seek(ctx context.Context, counter uint64) (recorded, index uint6
 			return counter, index, err
 		}
 
-		// The counter is in a gap that was given up. Before record version 5, the state does not keep its bounds.
+		// The counter is in a gap that was given up. Before record version 5, the state does not store such gaps.
 		page, err := p.server.Store.Get([]byte(state.PageKey(p.meter, counter)))
 		if err != nil {
 			return 0, 0, err

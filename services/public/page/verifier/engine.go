@@ -68,7 +68,7 @@ func instantiate(binary []byte) (exports js.Value, err error) {
 }
 
 // measure calls the module. The engine throws a WebAssembly.RuntimeError on a trap. Any other exception, such as a
-// stack overflow, is a failure of the engine and says nothing about the module.
+// stack overflow, is a failure of the engine, not a result.
 func measure(exports js.Value, inputBytes int) (length uint32, trapped bool, err error) {
 	defer caught(func(thrown js.Error) {
 		trapped = thrown.InstanceOf(js.Global().Get("WebAssembly").Get("RuntimeError"))
