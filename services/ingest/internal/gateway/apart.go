@@ -42,10 +42,15 @@ func (g *Gateway) processApart(t *trip) {
 		switch {
 		case len(overdue) == 0:
 			if first.suspect && result.decided {
-				first.suspect = false
+				for _, s := range t.batch {
+					s.suspect = false
+				}
 				t.release() // the submitter's other samples need not wait for the ledger
 			}
 		case len(t.batch) > 1:
+			for _, s := range overdue {
+				s.alone = true
+			}
 			b.isolate(overdue)
 		case result.restart:
 			first.restarted = true

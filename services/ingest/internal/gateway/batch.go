@@ -149,12 +149,12 @@ func (b *batcher) overShare(submitter string, now time.Time) (queue string, blam
 func (b *batcher) full(now time.Time, freeBytes int) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if bytes := b.bytes + b.lanes.bytes; bytes > queueShare*freeBytes {
+		return fmt.Sprintf("%d bytes of one algorithm's samples are waiting for a batch, and only %d are left for the "+
+			"other algorithms", bytes, freeBytes)
+	}
 	if len(b.waiting) == 0 {
 		return ""
-	}
-	if b.bytes > queueShare*freeBytes {
-		return fmt.Sprintf("%d bytes of one algorithm's samples are waiting for a batch, and only %d are left for the "+
-			"other algorithms", b.bytes, freeBytes)
 	}
 	waited := now.Sub(b.waiting[0].queued)
 	if waited <= maxWait || b.waiting[0].backlogged { // a new submitter does not wait for another's backlog

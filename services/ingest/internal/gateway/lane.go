@@ -17,10 +17,14 @@ const (
 	timeLimit  = 5 * time.Minute
 	// probePause is the pause between those calls, in which the endorsers can end the abandoned runs.
 	probePause = 2 * time.Second
-	// maxProbes is the number of an algorithm's lanes that may be at the endorsers, apart from the slow ones.
-	maxProbes = 16
-	// slowCall is the duration from which a call is too close to endorseTimeout for a shared batch.
-	slowCall = 3 * time.Second
+	// maxProbes is the number of an algorithm's lanes that may be at the endorsers, and maxSlowCalls the most further
+	// ones that may use timeLimit. An endorser accepts 32 calls on a connection, and shared batches need some of them.
+	maxProbes    = 12
+	maxSlowCalls = 8
+	// A call is slow from slowCall if it computes far longer than the module's other samples. It is slow in any case
+	// from nearTimeout, because a shared batch could then time out.
+	slowCall    = 3 * time.Second
+	nearTimeout = endorseTimeout * 4 / 5
 
 	// A submitter keeps its lane for suspectFor if it sends nothing after a costly batch, for apartFor after a costly
 	// call of its own, and for costlyFor once it is blamed.
@@ -47,13 +51,14 @@ const (
 )
 
 // lane keeps one submitter's samples out of the shared batches (ADR 66). It has one call at the endorsers at a time.
-// Having a lane is no blame: an innocent submitter leaves after one quick call for each suspect sample. The batcher's
+// Having a lane is no blame: an innocent submitter leaves once its suspect samples are computed. The batcher's
 // mutex guards a lane.
 type lane struct {
 	submitter string
 	waiting   []*Sample     // in the order of acceptance
 	busy      bool          // whether it is in lanes.ready or has a trip
 	slow      bool          // whether its last call was slow
+	slowTwice bool          // whether the call before was slow too; a stall can explain only one
 	excess    time.Duration // sum over its consecutive costly calls
 	limit     int           // samples in its next call
 	until     time.Time     // the lane stays open until then, however quick its calls are
@@ -64,6 +69,7 @@ type lane struct {
 type lanes struct {
 	of       map[string]*lane
 	ready    []*lane // lanes that wait for room, in turn
+	bytes    int     // total size of the waiting samples
 	probing  int     // trips at the endorsers of lanes that are not slow
 	crawling int     // those of slow lanes
 	trips    int     // trips that have not ended
@@ -122,6 +128,7 @@ func (b *batcher) openLane(submitter string, now time.Time) *lane {
 func (b *batcher) enqueue(l *lane, s *Sample) {
 	at, _ := slices.BinarySearchFunc(l.waiting, s, func(x, y *Sample) int { return cmp.Compare(x.number, y.number) })
 	l.waiting = slices.Insert(l.waiting, at, s)
+	b.lanes.bytes += s.size
 	s.apart = true
 	if s.long {
 		l.slow = true
@@ -132,7 +139,7 @@ func (b *batcher) enqueue(l *lane, s *Sample) {
 	}
 }
 
-// isolate moves the samples of an overdue batch to their submitters' lanes, where each is computed alone.
+// isolate moves the samples of an overdue batch to their submitters' lanes.
 func (b *batcher) isolate(samples []*Sample) {
 	for _, s := range samples {
 		s.suspect = true
@@ -191,13 +198,13 @@ func (b *batcher) launchLanes() {
 		switch {
 		case slow:
 			b.lanes.crawling++
-		case !l.slow && b.lanes.probing < maxProbes, silent && b.lanes.probing == 0:
+		case !l.slowTwice && b.lanes.probing < maxProbes, silent && b.lanes.probing == 0:
 			b.lanes.probing++
 		default:
 			return false
 		}
 		b.lanes.trips++
-		t := &trip{batcher: b, lane: l, batch: l.cut(b.byteLimit()), slow: slow, endorsing: true, holding: true}
+		t := &trip{batcher: b, lane: l, batch: b.cutLane(l), slow: slow, endorsing: true, holding: true}
 		go func() {
 			b.lanes.send(t)
 			t.end()
@@ -206,26 +213,29 @@ func (b *batcher) launchLanes() {
 	})
 }
 
-// cut removes the lane's next batch: one suspect sample, or some others.
-func (l *lane) cut(byteLimit int) []*Sample {
+// cutLane removes a lane's next batch: one sample that must be alone, or some others. The caller holds mu.
+func (b *batcher) cutLane(l *lane) []*Sample {
 	n := 1
-	if !l.slow && !l.waiting[0].suspect {
-		bytes := l.waiting[0].size
+	bytes := l.waiting[0].size
+	if !l.slow && !l.waiting[0].alone {
 		for _, s := range l.waiting[1:min(len(l.waiting), l.limit)] {
-			bytes += s.size
-			if s.suspect || bytes > byteLimit {
+			if s.alone || bytes+s.size > b.byteLimit() {
 				break
 			}
+			bytes += s.size
 			n++
 		}
 	}
+
+	b.lanes.bytes -= bytes
 	batch := slices.Clone(l.waiting[:n])
 	l.waiting = slices.Delete(l.waiting, 0, n)
 	return batch
 }
 
 // judge updates the lane after its poll, and frees its room at the endorsers. It reports whether the submitter is to
-// blame. An outage can make one call look costly, but not two in succession, and no other call overtakes that one.
+// blame. An outage can make one call look costly, so blame needs consecutive costly calls, or a call that later ones
+// overtake.
 func (t *trip) judge(result timing) (blamed bool) {
 	b, l := t.batcher, t.lane
 	b.mu.Lock()
@@ -236,7 +246,9 @@ func (t *trip) judge(result timing) (blamed bool) {
 	}
 
 	beside := b.lanes.crawling > 1 || b.lanes.crawling == 1 && !t.slow // another lane's slow call
-	l.slow = result.overdue && len(t.batch) == 1 || result.decided && result.took >= slowCall
+	slow := t.wasSlow(result)
+	l.slowTwice = l.slow && slow
+	l.slow = slow
 	switch {
 	case result.overdue:
 	case beside: // an endorser that cannot pause a run makes every call wait for it
@@ -264,6 +276,14 @@ func (t *trip) judge(result timing) (blamed bool) {
 		l.expires = now.Add(costlyFor)
 	}
 	return blamed
+}
+
+// wasSlow reports whether the trip's poll shows that the lane's samples do not belong in shared batches.
+func (t *trip) wasSlow(result timing) bool {
+	if result.overdue {
+		return len(t.batch) == 1
+	}
+	return result.took >= nearTimeout || result.took >= slowCall && result.excess > 0
 }
 
 func later(a, b time.Time) time.Time {
@@ -305,6 +325,8 @@ func (t *trip) release() {
 	case !l.slow && !suspects && now.After(l.until):
 		delete(b.lanes.of, l.submitter)
 		for _, s := range l.waiting {
+			b.lanes.bytes -= s.size
+			s.queued = now // the wait in the lane is no sign of overload
 			b.push(s, now)
 		}
 		b.launch()

@@ -21,7 +21,7 @@ type timing struct {
 	restart   bool          // whether the poll was given up early; see lateOvertaking
 }
 
-// watch tells a costly sample from endorsers that hang, by whether they answer later calls.
+// watch distinguishes a costly sample from endorsers that hang, by whether they answer later calls.
 type watch struct {
 	mayRestart  bool
 	onOvertaken func()        // called repeatedly while the sample is overtaken

@@ -55,9 +55,10 @@ func (e *timedEndorser) Endorse(ctx context.Context,
 	if e.hanging.Load() {
 		<-ctx.Done()
 	}
+	<-time.After(time.Until(time.Unix(0, n.stalledUntil.Load())))
 	<-time.After(n.roundTrip)
 	began := time.Now()
-	response := &computev1.EndorseResponse{Workers: 1}
+	response := &computev1.EndorseResponse{Workers: n.workers}
 	var hashes []digest.Digest
 	for _, sample := range request.GetSamples() {
 		if e.down.Load() || ctx.Err() != nil {
@@ -118,6 +119,8 @@ type simulation struct {
 	request       *ingestv1.SubmitRequest
 	claim         []byte
 	roundTrip     time.Duration
+	stalledUntil  atomic.Int64 // Unix nanoseconds
+	workers       uint32       // as the endorsers report it
 	endorsers     []*timedEndorser
 	gateway       *Gateway
 	serial        atomic.Uint64
@@ -131,7 +134,7 @@ type simulation struct {
 // simulate starts a gateway with the given number of endorsers in each organisation, and calls f in a bubble.
 func simulate(t *testing.T, organisations, each int, perSample time.Duration, f func(*testing.T, *simulation)) {
 	t.Helper()
-	s := &simulation{roundTrip: time.Millisecond, refusals: make(map[reason.Reason]int)}
+	s := &simulation{roundTrip: time.Millisecond, workers: 1, refusals: make(map[reason.Reason]int)}
 	l := ledgertest.New(t, statetest.Options{})
 	l.Do(func(n *statetest.Network) {
 		n.Approve()

@@ -84,7 +84,8 @@ type Sample struct {
 	backlogged bool    // whether it was queued behind another sample of its submitter
 
 	apart     bool // whether it has been in a lane
-	suspect   bool // whether it must be computed alone
+	suspect   bool // whether it must be computed in a lane
+	alone     bool // whether it must be the only sample of its call
 	long      bool // whether it has exceeded timeLimit before
 	overruns  int  // how often it did so while the endorsers worked
 	restarted bool // whether a poll for it was restarted
@@ -268,6 +269,7 @@ func (g *Gateway) enter(s *Sample, algorithm digest.Digest, traceparent string) 
 	case s.batcher != nil:
 		s.long = remembered && known.receipt == nil
 		s.suspect = remembered
+		s.alone = remembered
 		s.overruns = known.overruns
 		s.batcher.add(s)
 	}

@@ -206,5 +206,5 @@ func (w *workload) slowRoom() int {
 	for _, l := range w.loads {
 		workers += l.workers
 	}
-	return min(max(workers/2, 2), maxPipeline)
+	return min(max(workers/2, 2), maxSlowCalls)
 }

@@ -1,0 +1,126 @@
+package gateway
+
+import (
+	"context"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/internal/testtier"
+)
+
+// The tests in this file check that lanes cost little where no meter is at fault.
+
+// stall keeps the calls that begin within d from reaching the endorsers until d has passed.
+func (s *simulation) stall(d time.Duration) { s.stalledUntil.Store(time.Now().Add(d).UnixNano()) }
+
+// timeToReceipt sends a cheap sample, and returns how long its receipt took.
+func (s *simulation) timeToReceipt(t *testing.T, meter string) time.Duration {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+	defer cancel()
+	began := time.Now()
+	if !s.send(ctx, meter, s.capture(0)) {
+		t.Errorf("%s got no receipt", meter)
+	}
+	return time.Since(began)
+}
+
+func TestOneMeterOfAHeavyModuleUsesSeveralCores(t *testing.T) {
+	const senders, each = 4, 15
+	for _, perSample := range []time.Duration{time.Second, 3 * time.Second, 6 * time.Second} {
+		simulate(t, 2, 1, perSample, func(t *testing.T, s *simulation) {
+			for _, e := range s.endorsers {
+				e.core = make(chan struct{}, senders)
+			}
+			began := time.Now()
+			var sending sync.WaitGroup
+			for range senders {
+				sending.Go(func() {
+					for range each {
+						s.timeToReceipt(t, "only")
+					}
+				})
+			}
+			sending.Wait()
+			if took, inSeries := time.Since(began), senders*each*perSample; took > inSeries*2/3 {
+				t.Errorf("samples of %s took %s, and would take %s in series", perSample, took, inSeries)
+			}
+		})
+	}
+}
+
+func TestAStallDoesNotQueueAMeterBehindCostlyOnes(t *testing.T) {
+	for _, stall := range []time.Duration{6 * time.Second, 15 * time.Second, 25 * time.Second} {
+		simulate(t, 3, 1, cheap, func(t *testing.T, s *simulation) {
+			defer s.stop()
+			for range 3 {
+				s.submit("bad-1", s.capture(time.Hour))
+				s.submit("bad-2", s.capture(time.Hour))
+			}
+			s.traffic(t, 2, time.Minute)
+
+			s.stall(stall)
+			during := s.timeToReceipt(t, "good")
+			after := s.timeToReceipt(t, "good")
+			if during > 2*stall || after > time.Second {
+				t.Errorf("a sample took %s during a stall of %s, and the next one %s", during, stall, after)
+			}
+		})
+	}
+}
+
+func TestABusyMeterCatchesUpAfterAStall(t *testing.T) {
+	const perSecond, stall = 150, 3 * time.Second
+	simulate(t, 3, 1, cheap, func(t *testing.T, s *simulation) {
+		s.roundTrip = 40 * time.Millisecond
+		time.AfterFunc(10*time.Second, func() { s.stall(stall) })
+		var sending sync.WaitGroup
+		for range 20 * perSecond {
+			sending.Go(func() {
+				if a := <-s.submit("only", s.capture(0)); a.Err != nil && !t.Failed() {
+					t.Errorf("a sample was refused: %v", a.Err)
+				}
+			})
+			<-time.After(time.Second / perSecond)
+		}
+		sending.Wait()
+	})
+}
+
+func TestLanesLeaveCallsAndMemoryForOtherModules(t *testing.T) {
+	testtier.Integration(t)
+	const callsPerConnection = 32 // the default of an endorser
+	simulate(t, 2, 1, cheap, func(t *testing.T, s *simulation) {
+		defer s.stop()
+		s.gateway.budget.limit = 600 * overhead
+		s.workers = 64
+		for _, e := range s.endorsers {
+			e.core = make(chan struct{}, s.workers)
+			e.uninterrupted = true
+		}
+		s.timeToReceipt(t, "good")
+
+		var last <-chan Answer
+		var mostCalls int64
+		for range 40 {
+			for meter := range 100 {
+				last = s.submit(strconv.Itoa(meter), s.capture(30*time.Second))
+			}
+			<-time.After(3 * time.Second)
+			mostCalls = max(mostCalls, int64((*s.gateway.contacts.Load())[0].calls.Load()))
+		}
+		if mostCalls > callsPerConnection*3/4 {
+			t.Errorf("an endorser had %d calls at once", mostCalls)
+		}
+		if a := <-last; reason.Of(a.Err) != reason.Overloaded {
+			t.Errorf("the last sample: %v", a.Err)
+		}
+		budget := &s.gateway.budget
+		if free := budget.size() - int(budget.held()); free < budget.size()/(2*queueShare) {
+			t.Errorf("only %d of %d bytes are left for other modules", free, budget.size())
+		}
+	})
+}
