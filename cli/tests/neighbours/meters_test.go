@@ -15,8 +15,12 @@ import (
 // patience is how long a sound meter waits for a receipt before the test fails.
 const patience = time.Minute
 
-// connect opens a meter that sends its samples until the caller closes it.
-func (n *network) connect(id string) *meter.Meter { return n.open(n.t.Context(), id) }
+// connect opens a meter that sends its samples until the test ends.
+func (n *network) connect(id string) *meter.Meter {
+	m := n.open(n.t.Context(), id)
+	n.t.Cleanup(func() { n.must(m.Close()) })
+	return m
+}
 
 // open opens a meter that sends until ctx ends, and waits until it knows a block.
 func (n *network) open(ctx context.Context, id string) *meter.Meter {
@@ -28,19 +32,17 @@ func (n *network) open(ctx context.Context, id string) *meter.Meter {
 	return m
 }
 
-func (n *network) disconnect(m *meter.Meter) { n.must(m.Close()) }
-
 // fillOutbox records samples while a meter is offline, by a clock that is ahead by the given time.
 func (n *network) fillOutbox(id string, samples int, ahead time.Duration) {
-	n.disconnect(n.connect(id)) // the meter learns of a block
+	n.must(n.open(n.t.Context(), id).Close()) // the meter learns of a block
 	offline, cancel := context.WithCancel(n.t.Context())
 	cancel()
 	m := n.open(offline, id)
-	defer n.disconnect(m)
 	for range samples {
 		_, err := m.Record(n.t.Context(), captureAt(time.Now().Add(ahead)))
 		n.must(err)
 	}
+	n.must(m.Close())
 }
 
 // captureAt returns a capture that is too short to measure. The module's refusal is a result like any other.

@@ -33,9 +33,7 @@ func TestCostlySamplesAreComputedAFewTimesAndStopNoOtherMeter(t *testing.T) {
 				n.makeCostly(hostile, costly)
 				n.fillOutbox(hostile, samples, 0)
 				good := n.connect(sound)
-				defer n.disconnect(good)
 				bad := n.connect(hostile)
-				defer n.disconnect(bad)
 
 				p99 := n.measure([]*meter.Meter{good}, 2, 30*time.Second)
 				t.Logf("p99 of the sound meter: %v", p99)
@@ -66,7 +64,6 @@ func TestASampleThatNeverEndsStaysInTheOutbox(t *testing.T) {
 		n.makeCostly(hostile, 24*time.Hour)
 		n.fillOutbox(hostile, 1, 0)
 		bad := n.connect(hostile)
-		defer n.disconnect(bad)
 
 		n.wait(10 * time.Minute)
 		if stats := bad.Stats(); stats.Pending != 1 {
@@ -88,7 +85,6 @@ func TestSamplesFromTheFutureAreComputedOnlyOnceTheyAreDue(t *testing.T) {
 		n.pause(24 * time.Hour) // the newest block is old
 		n.fillOutbox(hostile, samples, ahead)
 		bad := n.connect(hostile)
-		defer n.disconnect(bad)
 
 		n.wait(ahead / 2)
 		if runs := n.runsOf(hostile); runs > 0 {
@@ -115,7 +111,6 @@ func TestALateBacklogSurvivesStalledEndorsers(t *testing.T) {
 			return usualCost
 		})
 		m := n.connect(sound)
-		defer n.disconnect(m)
 		n.requireReceipts(m, samples, 5*time.Minute)
 	})
 }
@@ -130,7 +125,6 @@ func TestAHungEndorserIsNotBlamedOnAMeter(t *testing.T) {
 			return usualCost
 		})
 		good := n.connect(sound)
-		defer n.disconnect(good)
 
 		if p99 := n.measure([]*meter.Meter{good}, 3, 40*time.Second); p99 > 3*time.Second {
 			t.Errorf("the p99 is %v, want little more than the delay before another endorser is asked", p99)
@@ -165,14 +159,11 @@ func TestOneHostileMeterAtMostDoublesTheLatencyOfAFleet(t *testing.T) {
 				n.fillOutbox(hostile, kind.samples, kind.ahead)
 				var fleet []*meter.Meter
 				for _, id := range fleetIDs {
-					m := n.connect(id)
-					defer n.disconnect(m)
-					fleet = append(fleet, m)
+					fleet = append(fleet, n.connect(id))
 				}
 				alone := n.measure(fleet, rate, duration/4)
 
-				bad := n.connect(hostile)
-				defer n.disconnect(bad)
+				n.connect(hostile)
 				beside := n.measure(fleet, rate, duration)
 				t.Logf("p99 of the fleet: %v alone, %v beside the hostile meter", alone, beside)
 				if beside > 2*alone {

@@ -61,17 +61,17 @@ func simulate(t *testing.T, meters []string, test func(*testing.T, *network)) {
 		n.setCost(func(string, string, uint64) time.Duration { return usualCost })
 		logFile, err := os.Create(n.logPath)
 		n.must(err)
-		defer func() { n.must(logFile.Close()) }()
+		t.Cleanup(func() { n.must(logFile.Close()) })
 		n.log = slog.New(slog.NewTextHandler(logFile, &slog.HandlerOptions{Level: slog.LevelWarn}))
 
 		n.dev, err = devnet.Create(t.TempDir(), devnet.DefaultShape(), time.Now())
 		n.must(err)
 		n.start()
-		defer func() { n.must(n.stop()) }()
+		t.Cleanup(func() { n.must(n.stop()) })
 		n.register(meters)
 		config, err := n.dev.LoadMeter(meters[0])
 		n.must(err)
-		defer runcost.Attach(config.NetworkID, n.countRun)()
+		t.Cleanup(runcost.Attach(config.NetworkID, n.countRun))
 
 		test(t, n)
 		if t.Failed() {
