@@ -73,7 +73,7 @@ class TestConnection(unittest.TestCase):
     def get_head(self, timeouts: List[float]) -> bytes:
         """Makes one call, whose attempts have the given timeouts."""
         def step(gateway: IngestServiceStub) -> bytes:
-            return gateway.GetHead(GetHeadRequest(), timeout=timeouts.pop(0)).proof
+            return bytes(gateway.GetHead(GetHeadRequest(), timeout=timeouts.pop(0)).proof)
         return self.connection.call(step)
 
     def test_a_silent_connection_is_replaced(self) -> None:
