@@ -41,8 +41,8 @@ func CheckProvable(inForce *state.Config, next *recordv1.NetworkConfig) error {
 	}
 
 	if holder != "" {
-		cause := fmt.Errorf("block %d is a recovery whose certificate would be lost with the data of %s, so verifiers "+
-			"would reject a ledger that continues from it", recovery.GetHeight(), holder)
+		cause := fmt.Errorf("block %d is a recovery whose certificate would be lost with the data of %s, so "+
+			"verifiers would reject a ledger that continues from it", recovery.GetHeight(), holder)
 		return remedy.With(cause, "draft again from the ledger of "+holder+", and do not leave that replica out")
 	}
 	cause := fmt.Errorf("block %d is a recovery of which no survivor has a certificate, so verifiers would reject a "+

@@ -40,8 +40,9 @@ func TestAMeterThatIsHeldBackIsAWarning(t *testing.T) {
 	raw := []byte{0, 0}
 	header, err := (&sample.Header{
 		NetworkID: networkID, MeterID: devnet.OwnMeter, Counter: 1,
-		CapturedAtUnixNano: time.Now().Add(time.Hour).UnixNano(), ClockSync: recordv1.ClockSync_CLOCK_SYNC_SYNCHRONISED,
-		KnownBlock: networkID, Channels: 1, SamplesPerChannel: 1, SampleRateMillihertz: 1000,
+		CapturedAtUnixNano: time.Now().Add(time.Hour).UnixNano(),
+		ClockSync:          recordv1.ClockSync_CLOCK_SYNC_SYNCHRONISED,
+		KnownBlock:         networkID, Channels: 1, SamplesPerChannel: 1, SampleRateMillihertz: 1000,
 		Encoding: recordv1.Encoding_ENCODING_RICE, RawDigest: sample.DigestRaw(raw),
 	}).Encode()
 	if err != nil {

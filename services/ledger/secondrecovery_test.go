@@ -129,7 +129,7 @@ func (c *cluster) storeCertificateOfHead(id string) {
 	c.must(errors.Join(err, store.Close()))
 }
 
-// refusesUnprovable checks that apply fails with cause and remedy, and leaves the replica's files and lock as they are.
+// refusesUnprovable checks that apply fails with cause and remedy, and leaves the replica's files and lock unchanged.
 func (c *cluster) refusesUnprovable(id string, apply func() error) {
 	c.t.Helper()
 	config := c.nodes[id].config

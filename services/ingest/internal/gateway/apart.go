@@ -1,7 +1,7 @@
 package gateway
 
-// This file is the path of a lane's batch (lane.go). It differs from the path in submit.go only in how it treats a poll
-// that takes long.
+// This file is the path of a lane's batch (lane.go). It differs from the path in submit.go only in how it treats a
+// poll that takes long.
 
 import (
 	"time"

@@ -150,8 +150,8 @@ func (b *batcher) full(now time.Time, freeBytes int) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if bytes := b.bytes + b.lanes.bytes; bytes > queueShare*freeBytes {
-		return fmt.Sprintf("%d bytes of one algorithm's samples are waiting for a batch, and only %d are left for the "+
-			"other algorithms", bytes, freeBytes)
+		return fmt.Sprintf("%d bytes of one algorithm's samples are waiting for a batch, and only %d are left for "+
+			"the other algorithms", bytes, freeBytes)
 	}
 	if len(b.waiting) == 0 {
 		return ""

@@ -32,7 +32,7 @@ const (
 	apartFor   = time.Minute
 	costlyFor  = 10 * time.Minute
 
-	// blameExcess is the excess of consecutive calls for which a submitter is blamed. One call counts for at most half.
+	// blameExcess is the excess of consecutive calls for which a submitter is blamed. One call adds at most half.
 	blameExcess = time.Second
 
 	// A submitter that has vetBacklog samples waiting is vetted, at most once in costlyFor. Only vetsPerSecond

@@ -51,8 +51,8 @@ type reply struct {
 }
 
 // poll asks as many members as the policy needs, and further ones in place of those that fail, are slow or
-// disagree. It returns as soon as every sample is decided, when no further member could decide one, or when its time is
-// up.
+// disagree. It returns as soon as every sample is decided, when no further member could decide one, or when its time
+// is up.
 func (p *panel) poll(ctx context.Context, batch []*Sample, hedgeDelay time.Duration) *ballot {
 	parent := ctx
 	ctx, cancel := context.WithTimeout(ctx, p.timeout)

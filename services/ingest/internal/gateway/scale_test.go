@@ -209,8 +209,8 @@ func (s *simulation) SubmitChecked(_ context.Context, request *ledgerv1.SubmitRe
 	return response, nil
 }
 
-// capture returns a new sample with the given cost. Nothing here verifies its signature, which therefore holds a serial
-// number and the cost.
+// capture returns a new sample with the given cost. Nothing here verifies its signature, which therefore holds a
+// serial number and the cost.
 func (s *simulation) capture(cost time.Duration) *ingestv1.SubmitRequest {
 	serial := make([]byte, signature.Size)
 	binary.BigEndian.PutUint64(serial, uint64(cost))
