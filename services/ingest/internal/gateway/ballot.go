@@ -39,6 +39,17 @@ type endorsement struct {
 	sig      []byte
 }
 
+// meanFuel returns the mean fuel that the claims report, or 0 if there are none.
+func (v *endorsement) meanFuel() float64 {
+	var total float64
+	for _, c := range v.claims {
+		if c != noClaim {
+			total += float64(c.decoded.FuelUsed)
+		}
+	}
+	return total / float64(max(v.made, 1))
+}
+
 // parsedClaim is a claim on a sample. Members that make byte-identical claims share one value, so each claim is parsed
 // once.
 type parsedClaim struct {

@@ -249,15 +249,16 @@ func (t *trip) judge(result timing) (blamed bool) {
 	slow := t.wasSlow(result)
 	l.slowTwice = l.slow && slow
 	l.slow = slow
+	wasCostly := result.decided && b.work.showsCost(result)
 	switch {
 	case result.overdue:
 	case beside: // an endorser that cannot pause a run makes every call wait for it
-	case result.excess >= costlyCall:
+	case wasCostly:
 		l.excess += min(result.excess, blameExcess/2)
 	default:
 		l.excess = 0
 	}
-	blamed = result.overtaken || result.decided && l.excess >= blameExcess
+	blamed = result.overtaken && (result.overdue || wasCostly) || wasCostly && l.excess >= blameExcess
 
 	now := time.Now()
 	l.limit = min(2*l.limit, maxLaneBatch)

@@ -1,13 +1,16 @@
 package gateway
 
 import (
+	"bytes"
 	"context"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/reason"
+	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
 	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
@@ -87,6 +90,50 @@ func TestABusyMeterCatchesUpAfterAStall(t *testing.T) {
 			<-time.After(time.Second / perSecond)
 		}
 		sending.Wait()
+	})
+}
+
+// An endorser fetches a new meter's registration from the replicas, and waits 5 s for each that is lost.
+func TestWaitingForTheLedgerIsNotBlamedOnAMeter(t *testing.T) {
+	for _, wait := range []time.Duration{5 * time.Second, 10 * time.Second, 15 * time.Second} {
+		simulate(t, 3, 1, cheap, func(t *testing.T, s *simulation) {
+			request := s.capture(0)
+			isNew := func(sample *computev1.SignedSample) bool {
+				return bytes.Equal(sample.GetSignature(), request.GetSignature())
+			}
+			s.loading = func(r *computev1.EndorseRequest) time.Duration {
+				if slices.ContainsFunc(r.GetSamples(), isNew) {
+					return wait
+				}
+				return 0
+			}
+			s.traffic(t, 2, 10*time.Second)
+			answer := s.submit("new", request)
+			s.traffic(t, 2, time.Minute)
+			if a := <-answer; a.Err != nil {
+				t.Error(a.Err)
+			}
+			s.checkBlame(t)
+		})
+	}
+}
+
+// An idle endorser repeats every call on its interpreter, and a busy one only a few.
+func TestWaitingForTheInterpreterIsNotBlamedOnAMeter(t *testing.T) {
+	simulate(t, 3, 1, cheap, func(t *testing.T, s *simulation) {
+		idleFrom := time.Now().Add(10 * time.Second)
+		s.checking = func(*computev1.EndorseRequest) time.Duration {
+			if time.Now().Before(idleFrom) {
+				return 0
+			}
+			return 100 * time.Millisecond
+		}
+		s.traffic(t, 20, 10*time.Second)
+		for range 50 { // the backlog gives the meter a lane
+			s.submit("station", s.capture(0))
+		}
+		<-time.After(time.Minute)
+		s.checkBlame(t)
 	})
 }
 

@@ -17,6 +17,7 @@ type timing struct {
 	decided   bool          // whether every sample was decided
 	overdue   bool          // whether the poll ran out of time instead
 	excess    time.Duration // the least of the answering members' excess; see workload.noteAnswer
+	fuel      float64       // the mean fuel of the samples, as the first answer claims it
 	overtaken bool          // whether the endorsers answered later calls while they computed this one
 	restart   bool          // whether the poll was given up early; see lateOvertaking
 }
@@ -24,7 +25,7 @@ type timing struct {
 // watch distinguishes a costly sample from endorsers that hang, by whether they answer later calls.
 type watch struct {
 	mayRestart  bool
-	onOvertaken func()        // called repeatedly while the sample is overtaken
+	onOvertaken func()        // called repeatedly while the sample is overtaken beyond probeLimit
 	since       time.Duration // age of the poll when it was first overtaken; 0 before
 }
 
@@ -70,6 +71,9 @@ func (p *panel) poll(ctx context.Context, batch []*Sample, hedgeDelay time.Durat
 	b.timing.took = time.Since(q.began)
 	b.timing.decided = b.decidable(0) == len(batch)
 	b.timing.overdue = overdue && parent.Err() == nil
+	if len(b.endorsements) > 0 {
+		b.timing.fuel = b.endorsements[0].meanFuel()
+	}
 	return b
 }
 
@@ -137,7 +141,9 @@ func (q *polling) observe(ctx context.Context, w *watch) (restart bool) {
 		return true
 	default:
 		q.ballot.timing.overtaken = true
-		w.onOvertaken()
+		if age > probeLimit { // until then, the endorsers may be fetching the meter's registration
+			w.onOvertaken()
+		}
 	}
 	return false
 }

@@ -24,6 +24,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/pace"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
@@ -57,7 +58,11 @@ func (e *timedEndorser) Endorse(ctx context.Context,
 	}
 	<-time.After(time.Until(time.Unix(0, n.stalledUntil.Load())))
 	<-time.After(n.roundTrip)
+	if err := sleep.For(ctx, n.loading(request)); err != nil {
+		return nil, err
+	}
 	began := time.Now()
+	<-time.After(n.checking(request))
 	response := &computev1.EndorseResponse{Workers: n.workers}
 	var hashes []digest.Digest
 	for _, sample := range request.GetSamples() {
@@ -71,8 +76,12 @@ func (e *timedEndorser) Endorse(ctx context.Context,
 			return nil, err
 		}
 		e.computed.Add(1)
-		response.Outcomes = append(response.Outcomes, &computev1.SampleOutcome{Claim: n.claim})
-		hashes = append(hashes, claim.Hash(n.claim))
+		claimed := n.claim
+		if costOf(sample) > 0 {
+			claimed = n.costlyClaim
+		}
+		response.Outcomes = append(response.Outcomes, &computev1.SampleOutcome{Claim: claimed})
+		hashes = append(hashes, claim.Hash(claimed))
 	}
 	response.ComputingNano = uint64(time.Since(began))
 	if e.reports != nil {
@@ -118,6 +127,7 @@ type simulation struct {
 	snapshot      *follower.Snapshot
 	request       *ingestv1.SubmitRequest
 	claim         []byte
+	costlyClaim   []byte // like claim, with more fuel
 	roundTrip     time.Duration
 	stalledUntil  atomic.Int64 // Unix nanoseconds
 	workers       uint32       // as the endorsers report it
@@ -125,6 +135,9 @@ type simulation struct {
 	gateway       *Gateway
 	serial        atomic.Uint64
 	log           lockedBuffer
+
+	// How long an endorser waits for the ledger before it computes, and for its interpreter while it computes.
+	loading, checking func(*computev1.EndorseRequest) time.Duration
 
 	mu        sync.Mutex
 	latencies []time.Duration
@@ -135,6 +148,8 @@ type simulation struct {
 func simulate(t *testing.T, organisations, each int, perSample time.Duration, f func(*testing.T, *simulation)) {
 	t.Helper()
 	s := &simulation{roundTrip: time.Millisecond, workers: 1, refusals: make(map[reason.Reason]int)}
+	s.loading = func(*computev1.EndorseRequest) time.Duration { return 0 }
+	s.checking = s.loading
 	l := ledgertest.New(t, statetest.Options{})
 	l.Do(func(n *statetest.Network) {
 		n.Approve()
@@ -189,12 +204,16 @@ func simulate(t *testing.T, organisations, each int, perSample time.Duration, f 
 // expect sets the sample on which the endorsers make their claim.
 func (s *simulation) expect(t *testing.T, id digest.Digest) {
 	t.Helper()
-	var err error
-	s.claim, err = (&claim.Claim{NetworkID: s.id, Sample: id, Algorithm: s.algorithm,
-		ProfileVersion: claim.ProfileVersion, FuelLimit: 1, Result: statetest.Result(0, 80)}).Encode()
-	if err != nil {
-		t.Fatal(err)
+	using := func(fuel uint64) []byte {
+		encoded, err := (&claim.Claim{NetworkID: s.id, Sample: id, Algorithm: s.algorithm, FuelUsed: fuel,
+			ProfileVersion: claim.ProfileVersion, FuelLimit: 1000, Result: statetest.Result(0, 80)}).Encode()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return encoded
 	}
+	s.claim = using(10)
+	s.costlyClaim = using(1000)
 }
 
 func (s *simulation) Snapshot() (*follower.Snapshot, error) { return s.snapshot, nil }

@@ -41,6 +41,7 @@ type workload struct {
 	loads map[string]load // by node id; guarded by mu
 	turns uint64          // bookings so far; guarded by mu
 	peak  time.Duration   // recent peak of the duration of shared polls; guarded by mu
+	fuel  float64         // moving average of the fuel of a sample in a shared batch; guarded by mu
 	// when the newest shared poll was decided, and since when that has happened without a long pause; guarded by mu
 	decided, steadySince time.Time
 	heard                time.Time // when an endorser last answered a call; guarded by mu
@@ -180,7 +181,19 @@ func (w *workload) notePoll(result timing, now time.Time) {
 			w.steadySince = now
 		}
 		w.decided = now
+		if w.fuel == 0 {
+			w.fuel = result.fuel
+		}
+		w.fuel += (min(result.fuel, 2*w.fuel) - w.fuel) / 8
 	}
+}
+
+// showsCost reports whether the excess of a decided call is due to its samples. A small excess can be an endorser's
+// wait for its interpreter, so the samples must then have used far more fuel than usual.
+func (w *workload) showsCost(result timing) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return result.excess >= costlyBatch || result.excess >= costlyCall && result.fuel > costlyFactor*w.fuel
 }
 
 // steady reports whether the endorsers have worked for the last maxWait, so that an outage does not explain a backlog.
