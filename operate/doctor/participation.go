@@ -101,7 +101,7 @@ func (r reports) testimony(witness, id string) (vouches bool, objection string) 
 		return false, "it cannot reach other ordering ports"
 	case p == ledgerv1.Participation_PARTICIPATION_BEHIND:
 		return false, "it does not cosign new blocks"
-	case !fresh:
+	case !fresh, p == ledgerv1.Participation_PARTICIPATION_SILENT && !answers:
 		return false, "its cosignatures do not arrive"
 	case p == ledgerv1.Participation_PARTICIPATION_UNSPECIFIED && !answers:
 		return true, unprobed

@@ -18,6 +18,7 @@ func reported(quorum uint32, rows ...string) reports {
 	}{
 		'+': {ledgerv1.Participation_PARTICIPATION_ACTIVE, now},
 		'F': {ledgerv1.Participation_PARTICIPATION_ACTIVE, now + 3600},
+		'j': {ledgerv1.Participation_PARTICIPATION_SILENT, now - 4}, // stamps are in whole seconds
 		'l': {ledgerv1.Participation_PARTICIPATION_SILENT, now - 14},
 		's': {ledgerv1.Participation_PARTICIPATION_SILENT, now - 16},
 		'u': {ledgerv1.Participation_PARTICIPATION_UNREACHABLE, now},
@@ -57,6 +58,7 @@ func TestParticipation(t *testing.T) {
 		"d answers and sends nothing":       {reported(3, "+++s", "+++s", "+++s", "++++"), "+++-"},
 		"d receives nothing":                {reported(3, "+++u", "+++u", "+++u", ""), "+++-"},
 		"and c has stopped":                 {reported(3, "++su!", "++su!", "", ""), "++--"},
+		"and c has just stopped":            {reported(3, "++ju!", "++ju!", "", ""), "++--"},
 		"only d's ordering port is shut":    {reported(3, "+++u", "+++u", "+++u", "ccc+"), "+++-"},
 		"d repeats an old cosignature":      {reported(3, "+++b", "+++b", "+++b", "++++"), "+++-"},
 		"d makes no progress":               {reported(3, "++++", "++++", "++++", "++++!"), "+++-"},
