@@ -29,7 +29,7 @@ type sampleKey struct {
 	signature [signature.Size]byte
 }
 
-// outcome is what the gateway remembers of a slow sample after answering it.
+// outcome records the answer to a slow sample, for copies that arrive later.
 type outcome struct {
 	receipt  []byte    // nil if the sample exceeded timeLimit
 	until    time.Time // until then, a copy is answered without computing
