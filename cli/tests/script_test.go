@@ -59,6 +59,8 @@ import (
 	"github.com/lacre-metrology/lacre/internal/testshort"
 	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/internal/testwait"
+	"github.com/lacre-metrology/lacre/platform/daemon"
+	"github.com/lacre-metrology/lacre/services/ledger"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
@@ -66,6 +68,9 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){
 		"lacre": func() {
 			os.Exit(command.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) //nolint:forbidigo // this is the main of the process that a script starts.
+		},
+		"lacre-ledger": func() {
+			os.Exit(daemon.MainReloading("ledger", os.Args[1:], os.Stderr, ledger.Serve)) //nolint:forbidigo // as above.
 		},
 		"keysigner": keysigner,
 		"terminal":  terminal,

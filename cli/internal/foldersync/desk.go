@@ -23,6 +23,8 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -31,6 +33,7 @@ import (
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/platform/follower"
+	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
 // A Desk holds the dependencies with which one organisation takes part in a procedure.
@@ -81,6 +84,9 @@ type Nodes interface {
 	Modules(ctx context.Context, address, spki string) (map[string]string, error)
 	// WaitReady waits until a replica in the directory's address book follows the ledger.
 	WaitReady(ctx context.Context, nodeID string) error
+	// CallOwn calls use with a connection to one of the organisation's nodes. Both ends prove the TLS key of own.
+	CallOwn(ctx context.Context, address string, own *identity.Node,
+		use func(context.Context, grpc.ClientConnInterface) error) error
 }
 
 // Keys opens private keys, and asks for their passphrases if necessary.

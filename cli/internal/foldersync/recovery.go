@@ -96,7 +96,7 @@ func advanceRecovery(ctx context.Context, run *Run, request RecoveryRequest, nam
 		return err
 	}
 	// This step is first, because a replica that is halfway through a recovery must not make another lock.
-	if resumed, err := r.resume(replicas); resumed || err != nil {
+	if resumed, err := r.resume(ctx, replicas); resumed || err != nil {
 		return err
 	}
 
@@ -501,7 +501,7 @@ func (r *recoveryRun) conclude(final *finalCopy) error {
 }
 
 // resume handles a recovery that an earlier run has applied, or has begun to apply. It reports whether it did so.
-func (r *recoveryRun) resume(replicas []*localReplica) (bool, error) {
+func (r *recoveryRun) resume(ctx context.Context, replicas []*localReplica) (bool, error) {
 	stored, err := r.dir.readRecovery()
 	if stored == nil || err != nil {
 		return false, err
@@ -524,7 +524,7 @@ func (r *recoveryRun) resume(replicas []*localReplica) (bool, error) {
 			}
 			return true, r.apply(local, stored)
 		case isRepeat && local.hasApplied(stored.config) && !r.beginsAnother(local, stored):
-			return true, r.repeatApplied(local, stored)
+			return true, r.repeatApplied(ctx, local, stored)
 		}
 	}
 	return false, nil
@@ -573,11 +573,11 @@ func (r *recoveryRun) beginsAnother(local *localReplica, applied *storedRecovery
 }
 
 // repeatApplied answers a request for the recovery that the replica has applied.
-func (r *recoveryRun) repeatApplied(local *localReplica, applied *storedRecovery) error {
+func (r *recoveryRun) repeatApplied(ctx context.Context, local *localReplica, applied *storedRecovery) error {
 	if err := r.checkFingerprint(applied); err != nil {
 		return err
 	}
-	if err := local.checkLedgerHas(applied); err != nil {
+	if err := r.checkLedgerHas(ctx, local, applied); err != nil {
 		return err
 	}
 	if err := keepReplicaOwner(local.config); err != nil { // the earlier run may have been killed before this
@@ -587,7 +587,7 @@ func (r *recoveryRun) repeatApplied(local *localReplica, applied *storedRecovery
 	r.user.Say("this recovery was applied earlier")
 	switch {
 	case local.runs():
-		r.user.Say("the replica runs, so its ledger was not checked; if it certifies nothing, or to begin another " +
+		r.user.Say("the replica runs, so its ledger was not checked on disk but by asking it; to begin another " +
 			"recovery, stop it first")
 	case r.named.checkAgainst(applied.inForce()) == nil: // the same flags fit another recovery
 		r.user.Say(`to begin another recovery, run "lacre recovery lock" with --out in the shared folder`)

@@ -18,7 +18,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/portable"
-	"github.com/lacre-metrology/lacre/internal/recoveries"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -192,35 +191,6 @@ func (l *localReplica) hasLostLedger() bool {
 
 // runs reports whether the replica is taken to run, because its ledger cannot be opened although it is not lost.
 func (l *localReplica) runs() bool { return l.openErr != nil && !l.hasLostLedger() }
-
-// checkLedgerHas returns an error unless the replica's ledger has a recovery, or the replica will fetch it when it
-// starts. It returns nil for a running replica, whose ledger cannot be read.
-func (l *localReplica) checkLedgerHas(applied *storedRecovery) error {
-	const advice = "put back its disk or a backup from after that recovery; if there is none, its disk counts as lost"
-	id := l.config.NodeID
-	recovered := applied.inForce()
-	switch {
-	case l.hasLostLedger():
-		return remedy.With(fmt.Errorf("%s has the keys of the recovery in block %d, but its ledger is missing or "+
-			"damaged: %w", id, recovered.Height, l.openErr), advice)
-	case l.runs(), l.inForce.Digest == recovered.Digest:
-		return nil
-	case l.inForce.Message.GetHeader().GetSequence() > applied.config.GetHeader().GetSequence():
-		return nil
-	}
-
-	awaited, err := userfile.Read(filepath.Join(l.config.DataDir, recoveries.AwaitedFile), record.MaxBytes)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	rejoins := bytes.Equal(awaited, applied.statement.Payload)
-	joins := err != nil && l.height == 0 // as after the loss of its disk
-	if rejoins || joins {
-		return nil
-	}
-	return remedy.With(fmt.Errorf("%s has the keys of the recovery in block %d, but its ledger lacks that recovery, "+
-		"and ends at block %d", id, recovered.Height, l.height), advice)
-}
 
 // findSurvivor returns the one of replicas that is in the quorum, or nil. saved is the directory's configuration.
 func findSurvivor(replicas []*localReplica, saved *state.Config) (*localReplica, error) {

@@ -128,6 +128,11 @@ func (n targetNodes) WaitReady(ctx context.Context, nodeID string) error {
 	return network.WaitAble(ctx, nodeID)
 }
 
+func (n targetNodes) CallOwn(ctx context.Context, address string, own *identity.Node,
+	use func(context.Context, grpc.ClientConnInterface) error) error {
+	return n.target.CallAt(ctx, address, own.SPKI(), own, use)
+}
+
 // flagKeys implements [foldersync.Keys] with --key, --signer and --passphrase-file.
 type flagKeys struct {
 	app   *base.App
