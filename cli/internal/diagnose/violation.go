@@ -1,0 +1,243 @@
+package diagnose
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/sandbox/profile"
+)
+
+// An explanation is a cause in the terms of C, with its remedy.
+type explanation struct{ cause, remedy string }
+
+// Violation explains why module breaks a rule of the profile, and what to change. It does not repeat broken's text.
+func Violation(module []byte, broken *profile.Error) string {
+	e := explainViolation(module, broken)
+	return remedy.Text(e.cause, e.remedy)
+}
+
+// WithViolation adds the explanation to an error that wraps a *profile.Error. It returns any other error unchanged.
+func WithViolation(module []byte, err error) error {
+	broken, ok := errors.AsType[*profile.Error](err)
+	if !ok {
+		return err
+	}
+	e := explainViolation(module, broken)
+	return remedy.With(fmt.Errorf("%w; %s", err, e.cause), e.remedy)
+}
+
+const (
+	lowerIt       = `build it with the current build.sh of "lacre module new", or run "lacre module lower"`
+	compileForMVP = "compile with --target=wasm32 -mcpu=mvp and without -m flags that enable extensions"
+	splitFunction = "split the function, and mark its parts __attribute__((noinline))"
+	useHeader     = "include lacre.h in exactly one source file, and leave its exports unchanged"
+)
+
+var (
+	floatingPoint   = explanation{"the module uses float or double", lowerIt}
+	functionPointer = explanation{"the module uses a function pointer, as qsort does", lowerIt}
+	growingMemory   = explanation{"the module reads or changes the size of its memory, as malloc does", lowerIt}
+	newerOperation  = explanation{"the module uses newer instructions for casts, memcpy or memset", lowerIt}
+	vectors         = explanation{"the module uses vector types (SIMD)", compileForMVP}
+	extension       = explanation{"the module uses an extension of WebAssembly, such as threads, exceptions or " +
+		"tail calls", compileForMVP}
+	damaged = explanation{"the file is damaged, or a tool wrote invalid WebAssembly", "copy or build the module again"}
+)
+
+// byReason has the explanation of each rule. explainViolation refines some of them.
+var byReason = map[profile.Reason]explanation{
+	profile.ReasonModuleSize: {fmt.Sprintf("the code and the initialised data exceed %d KiB", profile.MaxModuleBytes>>10),
+		"compile with -Os and without -g, remove printf and unused code, and compute large tables at run time"},
+	profile.ReasonMagic: {"the file is not WebAssembly", "give the .wasm file that build.sh writes"},
+	profile.ReasonInteger: {"the file is damaged, or is an object file that was not linked",
+		"build the module again with build.sh"},
+	profile.ReasonSectionOrder: {"the module has names or debugging information after its identity, or is damaged",
+		"link with --strip-all, or build it with build.sh"},
+	profile.ReasonSection: extension,
+	profile.ReasonImport: {"the module needs something from outside, but the sandbox has no files, clock or console",
+		"remove calls such as printf, fopen, time and exit, and compile every source file that the module needs"},
+	profile.ReasonStart: {"the module runs code when it is loaded",
+		"remove constructors and -pthread, and initialise variables at the start of run"},
+	profile.ReasonElement: functionPointer,
+	profile.ReasonTable:   functionPointer,
+	profile.ReasonCustom: {"the module lacks its name and version, or has debugging information",
+		"define MODULE before including lacre.h, and link with --strip-all or build it with build.sh"},
+	profile.ReasonIdentity: {"MODULE is not a name and a version, or several source files include lacre.h",
+		`write it as in #define MODULE "gas-meter 1.0.0", and include lacre.h in one source file only`},
+	profile.ReasonMemory: {
+		fmt.Sprintf("the memory can grow, or exceeds %d MiB", profile.MaxMemoryPages*profile.PageBytes>>20),
+		"link with --max-memory equal to the initial size; if that is too large, reduce SAMPLES, arrays, heap or stack"},
+	profile.ReasonType: {"a function returns several values", compileForMVP},
+	profile.ReasonValueType: {"the module uses a type that is neither an integer nor a C pointer, such as a reference",
+		compileForMVP},
+	profile.ReasonTypeCount: {fmt.Sprintf("the functions have more than %d different signatures", profile.MaxTypes),
+		"remove unused functions, or pass their arguments in a struct"},
+	profile.ReasonFunctionCount: {
+		fmt.Sprintf("the module has more than %d functions, including those of libraries, or is damaged",
+			profile.MaxFunctions),
+		"remove printf and unused code, and declare small functions static so that the compiler inlines them"},
+	profile.ReasonGlobalCount: {
+		fmt.Sprintf("the module has more than %d WebAssembly globals; C variables do not count", profile.MaxGlobals),
+		"compile without -fPIC, and link without --export-all"},
+	profile.ReasonGlobal: {"a WebAssembly global does not start with a constant, as in a shared library",
+		"compile without -fPIC, and link without -shared"},
+	profile.ReasonDataCount: {
+		fmt.Sprintf("the initialised data has more than %d segments", profile.MaxDataSegments),
+		"remove section attributes from variables, and link without --no-merge-data-segments"},
+	profile.ReasonData: {"initialised data overlaps, has no fixed address, or is not below the input",
+		"leave the input without an initialiser, as lacre.h does, and build without -pthread"},
+	profile.ReasonLocals: {
+		fmt.Sprintf("a function has more than %d parameters, variables and temporary values", profile.MaxLocals),
+		"compile with -O2 or -Os; if that is not enough, " + splitFunction},
+	profile.ReasonOpcode: extension,
+	profile.ReasonNesting: {
+		fmt.Sprintf("a function nests more than %d blocks; each case of a switch counts as one", profile.MaxNesting),
+		"replace a long switch by a table of values, or " + splitFunction},
+	profile.ReasonBlocks: {fmt.Sprintf("a function has more than %d branches and loops", profile.MaxBlocks),
+		"compile with -fno-unroll-loops, or " + splitFunction},
+	profile.ReasonBranchTable: {fmt.Sprintf("a switch spans more than %d values", profile.MaxBranchTable),
+		"replace it by a table of values, or compile with -fno-jump-tables"},
+	profile.ReasonOperands: {fmt.Sprintf("an expression needs more than %d values at once", profile.MaxOperands),
+		"compute it in a loop, or " + splitFunction},
+	profile.ReasonRecursion: {"a function calls itself, directly or through other functions",
+		"replace the recursion by a loop, with an array of fixed size if it needs a stack"},
+	profile.ReasonExport: {"the module does not export exactly its memory and the six functions of lacre.h",
+		useHeader + "; link with --no-entry and without --export flags"},
+	profile.ReasonSignature: {"an exported function has other parameters or another result than in lacre.h", useHeader},
+	profile.ReasonGetter: {"a function such as input_ptr computes its result instead of returning a constant",
+		"compile with -O2 or -Os and without -fPIC, and keep the input and the output in static variables"},
+	profile.ReasonABIVersion: {"abi_version does not return 1", useHeader},
+	profile.ReasonInputRegion: {"the input is smaller than its header, or extends beyond the memory",
+		"make input_ptr and input_cap return the address and the size of one static variable, as lacre.h does"},
+	profile.ReasonOutputRegion: {
+		fmt.Sprintf("the output is not %d to %d bytes long, or is not below the input", profile.MinOutputBytes,
+			profile.MaxOutputBytes),
+		"check VALUES, and keep the output before the input in one struct, as lacre.h does"},
+
+	profile.ReasonTruncated:    damaged,
+	profile.ReasonTrailing:     damaged,
+	profile.ReasonIndex:        damaged,
+	profile.ReasonTypeMismatch: damaged,
+	profile.ReasonAlignment:    damaged,
+	profile.ReasonImmutable:    damaged,
+	profile.ReasonControl:      damaged,
+}
+
+func explainViolation(module []byte, broken *profile.Error) explanation {
+	e := byReason[broken.Reason]
+	if broken.Offset < 0 || broken.Offset >= len(module) {
+		return e
+	}
+
+	found := module[broken.Offset:]
+	switch broken.Reason {
+	case profile.ReasonOpcode:
+		return explainOpcode(found)
+	case profile.ReasonValueType:
+		return explainType(found)
+	case profile.ReasonSection:
+		const dataCount = 12 // compilers write this section together with memory.copy and memory.fill
+		if found[0] == dataCount {
+			return newerOperation
+		}
+	case profile.ReasonImport:
+		if name, ok := firstImport(found); ok {
+			e.cause += fmt.Sprintf(" (its first import is %s)", quoted(name))
+		}
+	}
+	return e
+}
+
+// explainOpcode explains the forbidden instruction at the start of code. The numbers are those of the WebAssembly Core
+// Specification 2.0, section 5.4.
+func explainOpcode(code []byte) explanation {
+	switch op := code[0]; {
+	case op == 0x11:
+		return functionPointer
+	case op == 0x3f, op == 0x40:
+		return growingMemory
+	case 0x2a <= op && op <= 0xbf: // the profile allows every other instruction in this range
+		return floatingPoint
+	case 0xc0 <= op && op <= 0xc4: // sign extension
+		return newerOperation
+	case op == 0xfd:
+		return vectors
+	case op != 0xfc || len(code) < 2:
+		return extension
+	case code[1] <= 7: // saturating conversions
+		return floatingPoint
+	case code[1] == 10, code[1] == 11: // memory.copy, memory.fill
+		return newerOperation
+	}
+	return extension
+}
+
+// explainType explains the forbidden type at the start of found, which may also be the instruction that opens a block.
+func explainType(found []byte) explanation {
+	const f32, f64, v128 = 0x7d, 0x7c, 0x7b
+	valueType := found[0]
+	if op := profile.Opcode(found[0]); profile.OpBlock <= op && op <= profile.OpIf && len(found) > 1 {
+		valueType = found[1]
+	}
+	switch valueType {
+	case f32, f64:
+		return floatingPoint
+	case v128:
+		return vectors
+	}
+	return byReason[profile.ReasonValueType]
+}
+
+// firstImport returns the name of the first import. section starts with the section's id.
+func firstImport(section []byte) (name string, ok bool) {
+	content, _ := cutSized(section[1:])
+	_, countBytes := binary.Uvarint(content)
+	if countBytes <= 0 {
+		return "", false
+	}
+	_, afterModule := cutSized(content[countBytes:])
+	field, _ := cutSized(afterModule)
+	return string(field), len(field) > 0
+}
+
+// cutSized splits b after an item that starts with its size. Both results are nil if the item is incomplete.
+func cutSized(b []byte) (item, rest []byte) {
+	size, sizeBytes := binary.Uvarint(b)
+	if sizeBytes <= 0 || size > uint64(len(b)-sizeBytes) {
+		return nil, nil
+	}
+	b = b[sizeBytes:]
+	return b[:size], b[size:]
+}
+
+// Place returns the function in which module breaks a rule, or false if the violation is outside the code. names may
+// be nil.
+func Place(module []byte, broken *profile.Error, names []string) (Function, bool) {
+	const headerBytes = 8
+	rest := module[min(headerBytes, len(module)):]
+	for len(rest) > 0 && rest[0] != profile.SectionCode {
+		_, rest = cutSized(rest[1:])
+	}
+	if len(rest) == 0 {
+		return Function{}, false
+	}
+
+	code, afterCode := cutSized(rest[1:])
+	_, countBytes := binary.Uvarint(code)
+	if countBytes <= 0 {
+		return Function{}, false
+	}
+	codeEnd := len(module) - len(afterCode)
+	bodies := code[countBytes:]
+	for index := 0; len(bodies) > 0; index++ {
+		var body []byte
+		body, bodies = cutSized(bodies)
+		end := codeEnd - len(bodies)
+		if end-len(body) <= broken.Offset && broken.Offset < end {
+			return functionAt(index, names), true
+		}
+	}
+	return Function{}, false
+}
