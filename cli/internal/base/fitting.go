@@ -24,7 +24,8 @@ type Fitting struct {
 	parameters []int64
 	named      []string // NAME=VALUE
 
-	Warnings []string // that Measuring printed
+	Warnings []string     // that Measuring printed
+	Checked  []fit.Vector // the recordings that Check ran
 }
 
 // Flags declares --recording, --rate and the flags of ParameterFlags.
@@ -161,6 +162,7 @@ func (t *Fitting) Check(ctx context.Context, a *App, module []byte, schema *appr
 	if err != nil {
 		return nil, err
 	}
+	t.Checked = vectors
 	return fit.Check(ctx, module, schema, fuelLimit, vectors)
 }
 

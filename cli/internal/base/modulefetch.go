@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/core/digest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/modulefetch"
@@ -18,9 +19,8 @@ type ModuleFetcher func(ctx context.Context, id digest.Digest) []byte
 // PublicModules returns a fetcher that asks the endorsers of the network directory, and warns once about each module
 // that it cannot fetch. It ignores --as, so that it never receives a withheld module.
 func (t *Target) PublicModules(a *App) ModuleFetcher {
-	network := &Target{Dir: t.Dir, Patience: t.Patience} // --server names another kind of node
-	endpoints, unlistedErr := network.Endpoints(recordv1.Role_ROLE_ENDORSER)
-	cache := &modulefetch.Cache{OnFailure: func(id digest.Digest, err error) {
+	cache, unlistedErr := t.newModuleCache()
+	cache.OnFailure = func(id digest.Digest, err error) {
 		if unlistedErr != nil {
 			a.Say("warning: module %s was not fetched, because no endorser is known: give --network DIR, or download "+
 				"/api/modules/%s from the network's web site and give --module FILE", id.Short(), id)
@@ -28,7 +28,31 @@ func (t *Target) PublicModules(a *App) ModuleFetcher {
 		}
 		a.Say("warning: module %s was not fetched; to recompute its results, try again or give --module FILE\n%v",
 			id.Short(), err)
-	}}
+	}
+	return func(ctx context.Context, id digest.Digest) []byte {
+		module, _ := cache.Get(ctx, id) // OnFailure reports the error
+		return module
+	}
+}
+
+// PublicModule returns a built-in module, or fetches a public one as PublicModules does. It prints nothing.
+func (t *Target) PublicModule(ctx context.Context, id digest.Digest) ([]byte, error) {
+	if module, ok := audit.BuiltIn(id); ok {
+		return module, nil
+	}
+	cache, err := t.newModuleCache()
+	if err != nil {
+		return nil, err
+	}
+	return cache.Get(ctx, id)
+}
+
+// newModuleCache returns a cache that asks the endorsers of the network directory. If they cannot be listed, it returns
+// a cache without endorsers, and the error.
+func (t *Target) newModuleCache() (*modulefetch.Cache, error) {
+	network := &Target{Dir: t.Dir, Patience: t.Patience} // --server names another kind of node
+	endpoints, err := network.Endpoints(recordv1.Role_ROLE_ENDORSER)
+	cache := &modulefetch.Cache{}
 	for _, endpoint := range endpoints {
 		dial := func(ctx context.Context) (grpc.ClientConnInterface, error) {
 			return network.Dial(ctx, endpoint, rpcclient.Options{})
@@ -36,10 +60,7 @@ func (t *Target) PublicModules(a *App) ModuleFetcher {
 		endorser := modulefetch.Endorser{Name: "endorser " + endpoint.Address, Dial: dial}
 		cache.Endorsers = append(cache.Endorsers, endorser)
 	}
-	return func(ctx context.Context, id digest.Digest) []byte {
-		module, _ := cache.Get(ctx, id) // OnFailure reports the error
-		return module
-	}
+	return cache, err
 }
 
 // Modules returns a lookup of the given, the built-in and the public modules. The replay of a data directory is

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/diagnose"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/internal/plural"
@@ -31,6 +32,9 @@ type inspected struct {
 	Name    string         `json:"name,omitempty"`
 	Version string         `json:"version,omitempty"`
 	Layout  *modulesLayout `json:"layout,omitempty"`
+
+	broken      *profile.Error
+	explanation string // of broken, in the terms of C
 }
 
 type modulesLayout struct {
@@ -48,7 +52,7 @@ func NewModuleInspect(a *base.App) *cobra.Command {
 		Use:   "inspect FILE",
 		Short: "Check a module against the sandbox profile, and show its SHA-256",
 		Long: `Checks a module as an endorser does before running it, and reports the first
-rule that it violates.
+rule that it violates, with its cause in the terms of C and a remedy.
 
 Exit code: 0 the module conforms to the profile; 1 it does not.`,
 		Example: `  lacre module inspect speed
@@ -60,6 +64,7 @@ Exit code: 0 the module conforms to the profile; 1 it does not.`,
 				return err
 			}
 			i := inspect(args[0], module)
+			i.explain(a, module)
 			return conclude(a, i, i.text(), i.summary(), base.RefutedIf(!i.Valid))
 		},
 	})
@@ -75,6 +80,7 @@ func inspect(file string, module []byte) *inspected {
 		i.Rule = string(broken.Reason)
 		i.Offset = broken.Offset
 		i.Detail = err.Error()
+		i.broken = broken
 		return i
 	case err != nil:
 		i.Detail = err.Error()
@@ -87,11 +93,22 @@ func inspect(file string, module []byte) *inspected {
 	return i
 }
 
+// explain sets the explanation of a violation, with the function that contains it.
+func (i *inspected) explain(a *base.App, module []byte) {
+	if i.broken == nil {
+		return
+	}
+	i.explanation = diagnose.Violation(module, i.broken)
+	if function, ok := diagnose.Place(module, i.broken, readNames(a, i.File, module)); ok {
+		i.explanation = fmt.Sprintf("in %s: %s", function, i.explanation)
+	}
+}
+
 func (i *inspected) text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "file      %s, %d bytes\nSHA-256   %s\n", i.File, i.Bytes, i.Digest)
 	if !i.Valid {
-		fmt.Fprintf(&b, "refused   %s\nnot within profile %s\n", i.Detail, i.Profile)
+		fmt.Fprintf(&b, "refused   %s\ncause     %s\nnot within profile %s\n", i.Detail, i.explanation, i.Profile)
 		return b.String()
 	}
 	l := i.Layout

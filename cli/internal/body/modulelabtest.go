@@ -99,6 +99,7 @@ func (m *moduleTest) runLabTest(ctx context.Context, a *base.App, module []byte,
 		return err
 	}
 	test := m.newLabTest(a, module, schema)
+	test.OnFailure = m.suspects.add
 	var result *labtest.Result
 	for _, parameters := range settings {
 		test.Parameters = parameters

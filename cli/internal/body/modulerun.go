@@ -10,6 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/diagnose"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/operate/fit"
@@ -32,6 +33,8 @@ func NewModuleRun(a *base.App) *cobra.Command {
 does. It shows each result with the schema's names and units, as a receipt
 would, and proposes a fuel limit for the approval: four times the highest fuel
 use. Include the longest recording that a meter can make.
+
+` + failureHelp + `
 
 ` + schemaForm + `
 
@@ -106,35 +109,50 @@ func runModule(ctx context.Context, a *base.App, r *moduleRun, file string) erro
 	}
 	results, err := fit.Run(ctx, module, schema, r.fuelLimit, vectors)
 	if err != nil {
+		return diagnose.WithViolation(module, err)
+	}
+	explained, err := explainResults(ctx, a, file, module, results, vectors, r.fuelLimit)
+	if err != nil {
 		return err
 	}
+
 	var b strings.Builder
 	wrong := false
-	for _, one := range results {
-		fmt.Fprintf(&b, "%s: %s, fuel %d\n", one.Name, one.Code, one.Fuel)
-		if one.Cause != "" {
-			fmt.Fprintf(&b, "  %s\n", one.Cause)
-		} else if one.Malformed() {
-			fmt.Fprintf(&b, "  %s\n", drafting.Misfit(schema))
-		}
-		if one.Code != "VALID" && len(one.Values) > 0 {
-			fmt.Fprintln(&b, "  no measured values; the module's diagnostics:")
-		}
-		for _, v := range one.Values {
-			fmt.Fprintf(&b, "  %-27s %s\n", v.Name, v.Quantity())
-		}
-		if one.Why != "" {
-			fmt.Fprintf(&b, "  %s\n", one.Why)
-			wrong = true
-		}
+	for _, one := range explained {
+		b.WriteString(one.text(schema))
+		wrong = wrong || one.Why != ""
 	}
 	ran := struct {
-		Results   []fit.Result `json:"results"`
-		FuelLimit uint64       `json:"proposed_fuel_limit,omitempty"`
-	}{Results: results}
+		Results   []explainedResult `json:"results"`
+		FuelLimit uint64            `json:"proposed_fuel_limit,omitempty"`
+	}{Results: explained}
 	if !wrong {
 		ran.FuelLimit = fit.FuelLimit(results)
 		fmt.Fprintf(&b, "\nfor the approval: --fuel-limit %d\n", ran.FuelLimit)
 	}
 	return a.Conclude(ran, b.String(), base.RefutedIf(wrong))
+}
+
+func (r *explainedResult) text(schema *approval.Schema) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s: %s, fuel %d\n", r.Name, r.Code, r.Fuel)
+	if r.Cause != "" {
+		fmt.Fprintf(&b, "  %s\n", r.Cause)
+	} else if r.Malformed() {
+		fmt.Fprintf(&b, "  %s\n", drafting.Misfit(schema))
+	}
+
+	if r.Code != "VALID" && len(r.Values) > 0 {
+		fmt.Fprintln(&b, "  no measured values; the module's diagnostics:")
+	}
+	for _, v := range r.Values {
+		fmt.Fprintf(&b, "  %-27s %s\n", v.Name, v.Quantity())
+	}
+
+	if r.Failure != nil {
+		b.WriteString(failureText(r.Failure))
+	} else if r.Why != "" {
+		fmt.Fprintf(&b, "  %s\n", r.Why)
+	}
+	return b.String()
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/diagnose"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
@@ -36,6 +37,8 @@ type moduleTest struct {
 	fuelLimit uint64
 	fitting   base.Fitting
 	referenceFlags
+
+	suspects suspects // inputs on which the module may have failed
 }
 
 // NewModuleTest returns the command "lacre module test".
@@ -73,6 +76,9 @@ in, --out or --html runs it even without --reference; the report then states
 that accuracy was not tested. Keep the recordings and the reference table
 unchanged: "lacre approval verify --rerun" finds them by their SHA-256.
 
+If the module traps or fails in another way, stderr explains the first failures
+as "lacre module run" does. The explanations are not part of a report.
+
 Exit code: 0 all tested criteria passed; 1 a criterion failed; 2 no signal gave
 a value to compare, or a criterion was inconclusive.`,
 		Example: `  lacre module test
@@ -100,7 +106,9 @@ a value to compare, or a criterion was inconclusive.`,
 			if err := m.prepare(c.Flags().Changed, module, args[1:]); err != nil {
 				return err
 			}
-			return runModuleTest(c, a, &m, module)
+			err = diagnose.WithViolation(module, runModuleTest(c, a, &m, module))
+			m.suspects.explain(c.Context(), a, m.file, module)
+			return err
 		},
 	})
 	m.flags(a.Summarising(c))
@@ -158,7 +166,7 @@ func runModuleTest(c *cobra.Command, a *base.App, m *moduleTest, module []byte) 
 	}
 	if m.pass != "" {
 		a.NoEffect(c, "with --pass", "full", "passes", "workers", "state", "out", "html")
-		value, text, err := test.Repeat(m.pass, m.seed, bench.Measure)
+		value, text, err := test.Repeat(m.pass, m.seed, m.suspects.watch(bench.Measure))
 		if err != nil {
 			return base.Usage("%w", err)
 		}
@@ -171,7 +179,8 @@ func runModuleTest(c *cobra.Command, a *base.App, m *moduleTest, module []byte) 
 	defer bar.Stop()
 	f, err := test.Run(ctx, instrument.TestOptions{Full: m.full, Passes: m.passes, Seed: m.seed, Workers: m.workers,
 		Progress: bar.Set, Resume: m.resume,
-		ResumeKey: fmt.Sprintf("module %s, %s, %s", identity, bench.Name, version.String())}, bench.Measure)
+		ResumeKey: fmt.Sprintf("module %s, %s, %s", identity, bench.Name, version.String())},
+		m.suspects.watch(bench.Measure))
 	bar.Stop()
 	if err != nil && m.schema == "" && typetest.Instrument(module) == nil {
 		return fmt.Errorf("the module does not measure %s, and its instrument is not built in: give --schema FILE to "+
@@ -205,6 +214,7 @@ func testWithSchema(ctx context.Context, a *base.App, m *moduleTest, module []by
 	if err != nil {
 		return true, err
 	}
+	m.suspects.addChecked(r, fitting.Checked, schema, m.fuelLimit)
 	// The module's name selects the simulated test, which is of no use if the schema is another instrument's.
 	like, _ := instrument.Like(schema.Definition())
 	if r.Verdict == receipt.Verified && like == cmp.Or(typetest.Instrument(module), instrument.Default()) {

@@ -35,7 +35,7 @@ func (i *inspected) summary() base.Summary {
 	s.Add("File", i.File+", "+plural.Count(i.Bytes, "byte"))
 	s.Add("SHA-256", i.Digest)
 	if !i.Valid {
-		s.Problems = []string{i.Detail}
+		s.Problems = []string{cmp.Or(i.explanation, i.Detail)}
 		return s
 	}
 	s.Tone = screen.Good

@@ -48,7 +48,8 @@ var (
 
 // byReason has the explanation of each rule. explainViolation refines some of them.
 var byReason = map[profile.Reason]explanation{
-	profile.ReasonModuleSize: {fmt.Sprintf("the code and the initialised data exceed %d KiB", profile.MaxModuleBytes>>10),
+	profile.ReasonModuleSize: {
+		fmt.Sprintf("the code and the initialised data exceed %d KiB", profile.MaxModuleBytes>>10),
 		"compile with -Os and without -g, remove printf and unused code, and compute large tables at run time"},
 	profile.ReasonMagic: {"the file is not WebAssembly", "give the .wasm file that build.sh writes"},
 	profile.ReasonInteger: {"the file is damaged, or is an object file that was not linked",
@@ -68,7 +69,7 @@ var byReason = map[profile.Reason]explanation{
 		`write it as in #define MODULE "gas-meter 1.0.0", and include lacre.h in one source file only`},
 	profile.ReasonMemory: {
 		fmt.Sprintf("the memory can grow, or exceeds %d MiB", profile.MaxMemoryPages*profile.PageBytes>>20),
-		"link with --max-memory equal to the initial size; if that is too large, reduce SAMPLES, arrays, heap or stack"},
+		"make --max-memory the initial size; if that is too large, reduce SAMPLES, arrays, heap or stack"},
 	profile.ReasonType: {"a function returns several values", compileForMVP},
 	profile.ReasonValueType: {"the module uses a type that is neither an integer nor a C pointer, such as a reference",
 		compileForMVP},
@@ -101,8 +102,10 @@ var byReason = map[profile.Reason]explanation{
 		"replace it by a table of values, or compile with -fno-jump-tables"},
 	profile.ReasonOperands: {fmt.Sprintf("an expression needs more than %d values at once", profile.MaxOperands),
 		"compute it in a loop, or " + splitFunction},
-	profile.ReasonRecursion: {"a function calls itself, directly or through other functions",
-		"replace the recursion by a loop, with an array of fixed size if it needs a stack"},
+	profile.ReasonRecursion: {
+		"a function calls itself, directly or through others; a call through a pointer counts as a call of every " +
+			"function of that type whose address is taken",
+		"replace recursion by a loop with an array of fixed size, and a call through a pointer by a direct call"},
 	profile.ReasonExport: {"the module does not export exactly its memory and the six functions of lacre.h",
 		useHeader + "; link with --no-entry and without --export flags"},
 	profile.ReasonSignature: {"an exported function has other parameters or another result than in lacre.h", useHeader},
@@ -112,8 +115,8 @@ var byReason = map[profile.Reason]explanation{
 	profile.ReasonInputRegion: {"the input is smaller than its header, or extends beyond the memory",
 		"make input_ptr and input_cap return the address and the size of one static variable, as lacre.h does"},
 	profile.ReasonOutputRegion: {
-		fmt.Sprintf("the output is not %d to %d bytes long, or is not below the input", profile.MinOutputBytes,
-			profile.MaxOutputBytes),
+		fmt.Sprintf("the output is not %d to %d bytes long, or is not below the input",
+			profile.MinOutputBytes, profile.MaxOutputBytes),
 		"check VALUES, and keep the output before the input in one struct, as lacre.h does"},
 
 	profile.ReasonTruncated:    damaged,

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/cli/internal/diagnose"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
@@ -123,7 +124,7 @@ func (a *Approval) followReport() {
 func (a *Approval) describe(draft *approval.Approval, module []byte) error {
 	m, err := profile.Check(module)
 	if err != nil {
-		return fmt.Errorf("%s: %w", a.Module, err)
+		return fmt.Errorf("%s: %w", a.Module, diagnose.WithViolation(module, err))
 	}
 	draft.Module = digest.Plain(module)
 	draft.ModuleName = m.Name

@@ -3,12 +3,19 @@
 package funcnames
 
 import (
+	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/platform/userfile"
 )
+
+// maxFileBytes leaves room for the long names that C++ and Rust generate.
+const maxFileBytes = 1 << 20
 
 // file is the JSON form. The digest keeps the names of an earlier build from explaining a later one.
 type file struct {
@@ -29,4 +36,34 @@ func Encode(module []byte, names []string) ([]byte, error) {
 		return nil, fmt.Errorf("encoding the names of functions: %w", err)
 	}
 	return append(content, '\n'), nil
+}
+
+// Read returns the names that are stored beside the module at modulePath, or nil if there is no such file. It refuses
+// the names of another module. The names are untrusted text, and there may be more or fewer than there are functions.
+func Read(modulePath string, module []byte) ([]string, error) {
+	path := Path(modulePath)
+	content, err := userfile.Read(path, maxFileBytes)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	names, err := decode(content, module)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return names, nil
+}
+
+func decode(content, module []byte) ([]string, error) {
+	var f file
+	if err := json.Unmarshal(bytes.TrimPrefix(content, []byte("\ufeff")), &f); err != nil {
+		return nil, fmt.Errorf("not a file of function names: %w", err)
+	}
+	if want := digest.Plain(module).String(); f.Module != want {
+		return nil, fmt.Errorf("the names belong to another build, with SHA-256 %.64q instead of %q", f.Module, want)
+	}
+	return f.Functions, nil
 }

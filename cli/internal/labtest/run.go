@@ -27,6 +27,8 @@ type Test struct {
 	Reference  *File // nil if accuracy is not tested
 	Method     Method
 	Read       Reader
+	// OnFailure, if set, is called for each input on which the module does not complete.
+	OnFailure func(name string, input []byte, fuelLimit uint64)
 
 	interpreterOnly bool // tests set it to act like a machine without the compiler
 }
@@ -178,6 +180,9 @@ func (b *bench) measure(ctx context.Context, name string, s signal, fuelLimit ui
 	result, err := b.program.Run(input, fuelLimit)
 	if err != nil {
 		return Run{}, fmt.Errorf("%s: %w", name, err)
+	}
+	if result.Outcome != sandbox.Completed && b.OnFailure != nil {
+		b.OnFailure(name, input, fuelLimit)
 	}
 	output, parseErr := claim.ParseResult(result.Output)
 	run := Run{Name: name, Channels: len(s.channels), Samples: len(s.channels[0]), RateMillihertz: s.rateMillihertz,

@@ -30,6 +30,7 @@ func NewMeterSend(a *base.App) *cobra.Command {
 result. A recording is a text file with one column per channel or, for an
 interval meter, a table of intervals. The exit code is 0 even if the module
 refuses a sample or fails on it, because the ledger records that result too.
+If a recording was too long for a public module, the result gives both sizes.
 
 ` + base.RecordingForms + `
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/diagnose"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/cli/internal/screen"
 	"github.com/lacre-metrology/lacre/core/approval"
@@ -34,12 +35,13 @@ type SentSample struct {
 	Truth   *float64         `json:"truth,omitempty"`  // true first value, if it was simulated
 	Values  []approval.Value `json:"values,omitempty"` // absent after a refusal
 	Code    string           `json:"code,omitempty"`   // result code; empty if there is no receipt
-	Cause   string           `json:"cause,omitempty"`  // why a built-in module refused
+	Cause   string           `json:"cause,omitempty"`  // why a built-in module refused, or why a module failed
 	Receipt string           `json:"receipt,omitempty"`
 	Refused string           `json:"refused,omitempty"` // why the gateway refused it permanently
 	unit    string           // unit of Truth
 	digits  int              // decimal places of Truth
 	ticket  meter.Ticket     // returned when the sample was recorded
+	failed  *failedInput     // nil unless the code is EXECUTION_FAILED
 
 	// For speed meters only. These fields predate other instruments and are kept for compatibility.
 	TruthKmh *float64 `json:"truth_kmh,omitempty"`
@@ -130,7 +132,8 @@ func SendBeside(ctx context.Context, a *base.App, m *MeterFlags, beside *Attache
 		err = m.unanswered(opened, timeout, err)
 	}
 	bar.Stop()
-	if len(sent) > 0 || err == nil { // even if other samples have no answer
+	m.explainFailures(context.WithoutCancel(ctx), sent) // the timeout may have passed
+	if len(sent) > 0 || err == nil {                    // even if other samples have no answer
 		err = errors.Join(err, m.printSent(a, id, sent, n, err))
 	}
 	if err == nil && refused > 0 {
@@ -252,6 +255,10 @@ func (s *SentSample) wait(ctx context.Context, m *meter.Meter, registered *meter
 	}
 	s.Cause = fit.Cause(r.Claim.Algorithm, s.Code, fit.Shape{Channels: int(r.Sample.Channels),
 		Samples: int(r.Sample.SamplesPerChannel), RateMillihertz: r.Sample.SampleRateMillihertz}, parameters)
+	if r.Result.Code == abi.CodeExecutionFailed && schema != nil {
+		s.failed = &failedInput{module: r.Claim.Algorithm, shape: diagnose.Shape{Parameters: len(schema.Parameters),
+			Channels: int(r.Sample.Channels), Samples: int(r.Sample.SamplesPerChannel)}}
+	}
 	if r.Result.Code != abi.CodeValid || schema == nil {
 		return nil
 	}
