@@ -47,8 +47,8 @@ func (t *Target) PublicModule(ctx context.Context, id digest.Digest) ([]byte, er
 	return cache.Get(ctx, id)
 }
 
-// newModuleCache returns a cache that asks the endorsers of the network directory. If they cannot be listed, it returns
-// a cache without endorsers, and the error.
+// newModuleCache returns a cache that asks the endorsers of the network directory. If they cannot be listed, it
+// returns a cache without endorsers, and the error.
 func (t *Target) newModuleCache() (*modulefetch.Cache, error) {
 	network := &Target{Dir: t.Dir, Patience: t.Patience} // --server names another kind of node
 	endpoints, err := network.Endpoints(recordv1.Role_ROLE_ENDORSER)

@@ -81,7 +81,7 @@ func (t *trace) explainOutput() explanation {
 			"return VALID or one of the schema's refusal codes from run"}
 	}
 	return explanation{
-		fmt.Sprintf("measure returned a length of %d bytes, but a count of %d values needs %d, and the output holds %d",
+		fmt.Sprintf("measure returned %d bytes, but a count of %d values needs %d, and the output holds %d",
 			t.outputLength, values, headerBytes+valueBytes*uint64(values), len(t.output)),
 		"leave the count of values and the length to lacre.h, and look for a write outside an array"}
 }

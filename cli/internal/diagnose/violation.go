@@ -108,7 +108,7 @@ var byReason = map[profile.Reason]explanation{
 		"replace recursion by a loop with an array of fixed size, and a call through a pointer by a direct call"},
 	profile.ReasonExport: {"the module does not export exactly its memory and the six functions of lacre.h",
 		useHeader + "; link with --no-entry and without --export flags"},
-	profile.ReasonSignature: {"an exported function has other parameters or another result than in lacre.h", useHeader},
+	profile.ReasonSignature: {"an exported function has a signature other than that in lacre.h", useHeader},
 	profile.ReasonGetter: {"a function such as input_ptr computes its result instead of returning a constant",
 		"compile with -O2 or -Os and without -fPIC, and keep the input and the output in static variables"},
 	profile.ReasonABIVersion: {"abi_version does not return 1", useHeader},
