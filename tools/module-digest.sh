@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
-# Rebuilds every algorithm module from its C source and compares it byte for byte with the committed one. It also
-# checks that the sources are formatted by clang-format, with one statement per line. The result depends on the
-# compiler (Debian clang and lld 19.1.7). Without that compiler, the script reports that it compared nothing.
+# Rebuilds every algorithm module, and the routines that replace floating point, from the C sources and compares them
+# byte for byte with the committed ones. It also checks that the sources are formatted by clang-format, with one
+# statement per line. The result depends on the compiler (Debian clang and lld 19.1.7). Without that compiler, the
+# script reports that it compared nothing.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+routines=cli/internal/lower/routines
 if ! command -v clang-19 >/dev/null || ! command -v wasm-ld-19 >/dev/null; then
   if [ -n "${REQUIRE_CLANG:-}" ]; then
     echo "clang-19 and lld-19 are required here, and missing" >&2
@@ -14,6 +16,7 @@ if ! command -v clang-19 >/dev/null || ! command -v wasm-ld-19 >/dev/null; then
 fi
 if command -v clang-format-19 >/dev/null; then
   find algorithms -name '*.[ch]' -exec clang-format-19 --dry-run --Werror {} +
+  clang-format-19 --style=file:algorithms/.clang-format --dry-run --Werror "$routines"/c/*.[ch]
 elif [ -n "${REQUIRE_CLANG:-}" ]; then
   echo "clang-format-19 is required here, and missing" >&2
   exit 1
@@ -22,6 +25,19 @@ else
 fi
 rebuilt=$(mktemp -d)
 trap 'rm -rf "$rebuilt"' EXIT
+
+# compare COMMITTED DIGEST: fails unless the committed module equals the rebuilt one, which has that digest.
+compare() {
+  if ! cmp "$rebuilt/$(basename "$1")" "$1"; then
+    echo "$1 is $(sha256sum "$1" | cut -d' ' -f1), its source gives $2 with $(clang-19 --version | head -n 1)" >&2
+    exit 1
+  fi
+  echo "$1 matches its source: sha256 $2"
+}
+
+digest=$(sh "$routines/c/build.sh" "$rebuilt/routines.wasm")
+compare "$routines/routines.wasm" "$digest"
+
 count=0
 for source in $(find algorithms cli/tests -path '*/c/*.c' | sort); do # NAME/c/NAME.c gives NAME/NAME.wasm
   folder=$(dirname "$source")
@@ -32,11 +48,7 @@ for source in $(find algorithms cli/tests -path '*/c/*.c' | sort); do # NAME/c/N
   else
     digest=$(sh algorithms/abi/build.sh "$source" "$rebuilt/$name.wasm")
   fi
-  if ! cmp "$rebuilt/$name.wasm" "$committed"; then
-    echo "$committed is $(sha256sum "$committed" | cut -d' ' -f1), its source gives $digest with $(clang-19 --version | head -n 1)" >&2
-    exit 1
-  fi
-  echo "$committed matches its source: sha256 $digest"
+  compare "$committed" "$digest"
   count=$((count + 1))
 done
 if [ "$count" -eq 0 ]; then
