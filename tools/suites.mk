@@ -230,6 +230,10 @@ bills: ## compare the bills of DELIVERIES (default: 100,000) generated deliverie
 exports: ## compare the bills of EXPORTS (default: 100,000) generated utilities' files with the truth
 	$(GO_TEST) -v -count=1 -timeout 4h ./cli/internal/metering -run TestBillsAgree -files $(or $(EXPORTS),100000)
 
+.PHONY: floats
+floats: ## compare each routine that replaces floating point with Go's arithmetic, on VALUES (default: 100 million) random operands
+	$(GO_TEST) -v -count=1 -timeout 4h ./cli/internal/lower/routines -run TestRandomOperands -values $(or $(VALUES),100000000)
+
 MUTATED := core/receipt/*.go core/state/*.go audit/internal/billing/*.go audit/internal/renewal/*.go
 MUTATED += audit/receiptcheck/renewal.go
 # The packages whose tests run against the mutants. Those that kill the most in the least time come first.
