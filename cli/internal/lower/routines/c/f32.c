@@ -50,23 +50,20 @@ INLINE f32 add(f32 a, f32 b) {
   f32 large = magnitude(a) > magnitude(b) ? a : b;
   f32 small = a ^ b ^ large;
 
-  // In this range the sum is zero or normal, and the next test catches an operand that is zero or subnormal.
+  // In this range the sum is zero or normal, and an operand that is zero or subnormal is too distant to matter.
   if (!in_range(large, -95, 127))
     return f32_add_rare(large, small);
-  u32 distance = exponent((large | FRACTION) - small); // the difference of the exponents
-  if (distance > 31)                                   // small is far less than half of the last place
-    return large;
-
-  // The exact sum has at most 56 bits.
-  i32 addend = is_negative(a ^ b) ? -significand(small) : significand(small);
-  u64 sum = ((u64)significand(large) << distance) + addend;
-  if (sum == 0)
+  u32 distance = ((large >> FRACTION_BITS) - (small >> FRACTION_BITS)) & MAX_EXPONENT; // between the exponents
+  if (UNLIKELY(distance > 31))
+    return large; // small is far less than half of the last place
+  if (UNLIKELY((a ^ b) == SIGN))
     return 0;
 
-  // Move the leading bit to bit 62. It came from bit 23 + distance if the sum has the exponent of large.
-  u64 shift = leading_zeros(sum) - 1;
-  f32 field = ((large >> FRACTION_BITS) + 38 - distance - (u32)shift) << FRACTION_BITS;
-  return field + shift_rounding(sum << shift, 39);
+  // The sum is exact. If it has the exponent of large, it has 40 - distance leading zeros.
+  u64 sum = ((u64)significand(large) << distance) + with_sign_of(a ^ b, significand(small));
+  u64 zeros = leading_zeros(sum);
+  f32 field = ((large >> FRACTION_BITS) - 1 + (40 - distance) - (u32)zeros) << FRACTION_BITS;
+  return field + shift_rounding(sum << zeros >> 8, 32);
 }
 
 EXPORT("f32.add") f32 f32_add(f32 a, f32 b) { return add(a, b); }
@@ -80,7 +77,7 @@ INLINE bool is_moderate(f32 a) { return in_range(a, -62, 64); }
 RARE f32 f32_mul_via_f64(f32 a, f32 b) { return f32_demote_f64(f64_mul(f64_promote_f32(a), f64_promote_f32(b))); }
 
 RARE f32 f32_mul_rare(f32 a, f32 b) {
-  if ((magnitude(a) == 0 && magnitude(b) < INFINITE) || (magnitude(b) == 0 && magnitude(a) < INFINITE))
+  if (is_zero_product(a, b))
     return (a ^ b) & SIGN;
   return f32_mul_via_f64(a, b);
 }
@@ -89,10 +86,12 @@ EXPORT("f32.mul") f32 f32_mul(f32 a, f32 b) {
   if (!is_moderate(a) || !is_moderate(b))
     return f32_mul_rare(a, b);
 
-  // The exact product has its leading bit at bit 46 or 47. Adding the signs modulo 2 gives the product's sign.
-  u64 product = (u64)significand(a) * significand(b);
-  f32 field = sign_and_exponent(a) + sign_and_exponent(b) - POWER_OF_TWO(1);
-  return field + shift_rounding(normalise_one_bit(product, 1ull << 47), 24);
+  // The exact product has its leading bit at bit 54, or at bit 55 if it is 2 or more. Adding the signs modulo 2 gives
+  // its sign.
+  u64 product = (u64)(significand(a) << 8) * significand(b);
+  u64 carry = product >> 55;
+  f32 field = ((a >> FRACTION_BITS) + (b >> FRACTION_BITS) + (u32)carry - BIAS - 1) << FRACTION_BITS;
+  return field + shift_rounding(product >> carry, 31);
 }
 
 RARE f32 f32_div_rare(f32 a, f32 b) { return f32_demote_f64(f64_div(f64_promote_f32(a), f64_promote_f32(b))); }

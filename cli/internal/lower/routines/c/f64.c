@@ -56,11 +56,13 @@ EXPORT("f64.promote_f32") f64 f64_promote_f32(f32 a) {
 
 // Addition and subtraction
 
-// add_significands returns 2^9 * (large ± small / 2^distance) with a sticky bit, for distance < 64. Bits are dropped
-// only if distance > 9. The leading bit is then at least bit 60, so the sticky bit stays well below the last place.
-INLINE u64 add_significands(u64 large, u64 small, u64 distance, bool subtract) {
-  u64 aligned = shift_sticky(small << 9, distance);
-  return (large << 9) + (subtract ? -aligned : aligned);
+// add_significands returns 2^9 * (large +- small / 2^distance) with a sticky bit, for distance < 64. It subtracts if
+// signs is negative. Bits are dropped only if distance > 9. The leading bit is then at least bit 60, so the sticky
+// bit stays well below the last place.
+INLINE u64 add_significands(u64 large, u64 small, u64 distance, f64 signs) {
+  i64 addend = with_sign_of(signs, small << 9);
+  bool inexact = (u64)__builtin_ctzll(addend) < distance;
+  return ((large << 9) + (addend >> distance)) | inexact;
 }
 
 // f64_add_any adds any operands with |large| >= |small|.
@@ -78,7 +80,7 @@ RARE f64 f64_add_any(f64 large, f64 small) {
   int distance = x.exponent - y.exponent;
   if (distance > 63)
     return large;
-  u64 sum = add_significands(x.significand, y.significand, distance, is_negative(large ^ small));
+  u64 sum = add_significands(x.significand, y.significand, distance, large ^ small);
   return normalise_and_pack(large & SIGN, x.exponent + 1, sum);
 }
 
@@ -92,21 +94,20 @@ INLINE f64 add(f64 a, f64 b) {
   f64 large = magnitude(a) > magnitude(b) ? a : b;
   f64 small = a ^ b ^ large;
 
-  // In this range the sum is zero or normal, and the next test catches an operand that is zero or subnormal.
+  // In this range the sum is zero or normal, and an operand that is zero or subnormal is too distant to matter.
   if (!in_range(large, -959, 1023))
     return f64_add_rare(large, small);
-  u64 distance = magnitude((large | FRACTION) - small) >> FRACTION_BITS; // the difference of the exponents
-  if (distance > 63) // small is far less than half of the last place
-    return large;
-
-  u64 sum = add_significands(significand(large), significand(small), distance, is_negative(a ^ b));
-  if (sum == 0)
+  u64 distance = ((large >> FRACTION_BITS) - (small >> FRACTION_BITS)) & MAX_EXPONENT; // between the exponents
+  if (UNLIKELY(distance > 63))
+    return large; // small is far less than half of the last place
+  if (UNLIKELY((a ^ b) == SIGN))
     return 0;
 
-  // Move the leading bit to bit 62. It came from bit 61 if the sum has the exponent of large.
-  u64 shift = leading_zeros(sum) - 1;
-  f64 field = ((large >> FRACTION_BITS) - shift) << FRACTION_BITS;
-  return field + shift_rounding(sum << shift, 10);
+  // If the sum has the exponent of large, it has 2 leading zeros.
+  u64 sum = add_significands(significand(large), significand(small), distance, a ^ b);
+  u64 zeros = leading_zeros(sum);
+  f64 field = ((large >> FRACTION_BITS) - 1 + 2 - zeros) << FRACTION_BITS;
+  return field + shift_rounding(sum << zeros >> 1, 10);
 }
 
 EXPORT("f64.add") f64 f64_add(f64 a, f64 b) { return add(a, b); }
@@ -150,7 +151,7 @@ RARE f64 f64_mul_any(f64 a, f64 b) {
 }
 
 RARE f64 f64_mul_rare(f64 a, f64 b) {
-  if ((magnitude(a) == 0 && magnitude(b) < INFINITE) || (magnitude(b) == 0 && magnitude(a) < INFINITE))
+  if (is_zero_product(a, b))
     return (a ^ b) & SIGN;
   return f64_mul_any(a, b);
 }
@@ -216,7 +217,7 @@ EXPORT("f64.div") f64 f64_div(f64 a, f64 b) {
   u64 doubled = significand(a) < significand(b);
   struct division d = divide_significands(significand(a) << doubled, significand(b));
 
-  // Subtracting whole numbers borrows from the exponent exactly if the dividend was doubled. A quotient is never
+  // Subtracting b's bits from a's borrows from the exponent exactly if the dividend was doubled. A quotient is never
   // exactly halfway between two normal numbers, because the dividend would then have more than 53 significant bits.
   f64 field = sign_and_exponent(a - b + POWER_OF_TWO(-1));
   return field + d.quotient + (2 * d.remainder > significand(b));

@@ -31,6 +31,17 @@ INLINE bool is_nan(bits a) { return magnitude(a) > INFINITE; }
 INLINE int exponent(bits a) { return magnitude(a) >> FRACTION_BITS; }
 INLINE bits sign_and_exponent(bits a) { return a & ~FRACTION; }
 
+// with_sign_of returns -n if a is negative, and otherwise n.
+INLINE signed_bits with_sign_of(bits a, bits n) {
+  bits ones = (signed_bits)a >> (WIDTH - 1);
+  return (n ^ ones) - ones;
+}
+
+// is_zero_product reports whether one operand is zero and the other is finite.
+INLINE bool is_zero_product(bits a, bits b) {
+  return (magnitude(a) == 0 || magnitude(b) == 0) && magnitude(a | b) < INFINITE;
+}
+
 // significand returns the significand of a normal number.
 INLINE bits significand(bits a) { return (a & FRACTION) | LEADING_ONE; }
 

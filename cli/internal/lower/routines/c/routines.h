@@ -18,7 +18,8 @@ typedef u64 f64;
 
 #define EXPORT(instruction) __attribute__((export_name(instruction)))
 #define INLINE static inline __attribute__((always_inline))
-#define RARE static __attribute__((noinline))
+#define RARE static __attribute__((noinline, cold))
+#define UNLIKELY(condition) __builtin_expect(condition, 0)
 
 // The routines of f64.c that f32.c uses for rare operands.
 f64 f64_add(f64 a, f64 b);
@@ -50,7 +51,7 @@ INLINE u64 shift_sticky(u64 x, u64 n) {
 // returns 2x. In the first it returns x + top, which adds 1 to the exponent when the result is added to that field.
 INLINE u64 normalise_one_bit(u64 x, u64 top) { return x + (x < top ? x : top); }
 
-// estimate_root returns an integer r with sqrt(x) - 3 < r <= sqrt(x), for x >= 2^62.
+// estimate_root returns an integer r with sqrt(x) - 2 < r <= sqrt(x), for x >= 2^62.
 INLINE u64 estimate_root(u64 x) {
   // For t in [1, 4), 0.5186 + t * (0.5260 - 0.03954 * t) is within 0.51 % of sqrt(t). Here t has 14 bits after the
   // point, and the coefficients are scaled so that the root has 31.
