@@ -22,6 +22,14 @@ var randomValues = flag.Int("values", 200_000, "the number of random operands, o
 
 const pageBytes = 64 << 10
 
+const (
+	typeSection     = 1
+	importSection   = 2
+	functionSection = 3
+	codeSection     = 10
+	dataSection     = 11
+)
+
 // instantiate returns a new runtime, and its instance of the routines.
 func instantiate(t *testing.T) (wazero.Runtime, api.Module) {
 	t.Helper()
@@ -62,14 +70,19 @@ func newChecker(t *testing.T, runtime wazero.Runtime, op operation) *checker {
 // loopModule returns a module whose function loop(end) computes the result of each record below end.
 func loopModule(op operation) []byte {
 	const (
-		loop, brIf, i32Sub     = 0x03, 0x0d, 0x6b
-		i32Load, i64Load       = 0x28, 0x29
-		i64Store, i64ExtendU32 = 0x37, 0xad
-		importSection          = 2
+		loop         = 0x03
+		brIf         = 0x0d
+		i32Load      = 0x28
+		i64Load      = 0x29
+		i64Store     = 0x37
+		i32Sub       = 0x6b
+		i64ExtendU32 = 0xad
 	)
-	operandType, load := wasmtest.I32, byte(i32Load)
+	operandType := wasmtest.I32
+	load := byte(i32Load)
 	if op.operand.width == 64 {
-		operandType, load = wasmtest.I64, i64Load
+		operandType = wasmtest.I64
+		load = i64Load
 	}
 
 	routine := wasmtest.Type{Params: []byte{operandType}, Results: []byte{wasmtest.I64}}
@@ -98,7 +111,8 @@ func loopModule(op operation) []byte {
 	), wasmtest.End)
 
 	// One import: a function of type 0.
-	imports := wasmtest.Cat(wasmtest.U(1), wasmtest.Vec([]byte("routines")), wasmtest.Vec([]byte(op.name)), []byte{0, 0})
+	names := wasmtest.Cat(wasmtest.Vec([]byte("routines")), wasmtest.Vec([]byte(op.name)))
+	imports := wasmtest.Cat([]byte{1}, names, []byte{0, 0})
 	return wasmtest.Assemble(slices.Insert(m.Sections(), 1, wasmtest.Section{ID: importSection, Content: imports}))
 }
 
@@ -255,7 +269,6 @@ func TestEveryExportIsTested(t *testing.T) {
 
 // TestCodeSatisfiesTheProfile puts the routines at the start of a minimal module, which has no globals or table.
 func TestCodeSatisfiesTheProfile(t *testing.T) {
-	const typeSection, functionSection, codeSection, dataSection = 1, 3, 10, 11
 	counts := map[byte]uint64{}
 	items := map[byte][]byte{}
 	for _, s := range wasmtest.Split(Module()) {
