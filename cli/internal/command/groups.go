@@ -41,14 +41,14 @@ registration, and outbox/ stores each sample until its receipt is verified.`,
 func newModule(a *base.App) *cobra.Command {
 	return base.Group(&cobra.Command{
 		Use:   "module",
-		Short: "Measuring modules: list, create, inspect, run, test, install, export",
+		Short: "Measuring modules: list, create, lower, inspect, run, test, install, export",
 		Long: `A module is the WebAssembly program that computes a measured value from a
 signal. It is identified by the SHA-256 of its file. Any command that takes a
 module file also accepts an instrument name, which selects a built-in module:
 ` + strings.Join(instrument.Names(), ", ") + `. A version may follow, as in "speed 2.0.0".`,
-	}, body.NewModuleList(a), body.NewModuleShow(a), body.NewModuleNew(a), body.NewModuleInspect(a),
-		body.NewModuleRun(a), body.NewModuleTest(a), operator.NewModuleInstall(a), body.NewModuleGet(a),
-		body.NewModuleExport(a))
+	}, body.NewModuleList(a), body.NewModuleShow(a), body.NewModuleNew(a), body.NewModuleLower(a),
+		body.NewModuleInspect(a), body.NewModuleRun(a), body.NewModuleTest(a), operator.NewModuleInstall(a),
+		body.NewModuleGet(a), body.NewModuleExport(a))
 }
 
 func newOCMF(a *base.App) *cobra.Command {

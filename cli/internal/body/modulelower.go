@@ -1,0 +1,59 @@
+package body
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/funcnames"
+	"github.com/lacre-metrology/lacre/cli/internal/lower"
+	"github.com/lacre-metrology/lacre/platform/userfile"
+)
+
+// NewModuleLower returns the command "lacre module lower".
+func NewModuleLower(a *base.App) *cobra.Command {
+	var out string
+	c := &cobra.Command{
+		Use:   "lower FILE --out FILE",
+		Short: "Translate a compiled module with floating point to the sandbox profile",
+		Long: `Translates a linked WebAssembly module to profile lacre/1. Floating point becomes
+integer code with the same IEEE 754 results, function pointers become direct
+calls, and the heap gets fixed memory. Recursion and imports are refused. The
+script build.sh of "lacre module new" runs this command.
+
+The same file and the same release of lacre always give the same bytes. The
+names of the functions are written beside the module, as NAME.names.json, so
+that "module run" can explain a trap. Do not strip the input.
+
+Exit code: 0 the module was written; 1 it cannot be lowered.`,
+		Example: `  lacre module lower linked.wasm --out radar.wasm`,
+		Args:    base.Exactly(1),
+		RunE:    func(_ *cobra.Command, args []string) error { return lowerModule(a, args[0], out) },
+	}
+	c.Flags().StringVar(&out, "out", "", "`file` for the lowered module")
+	return c
+}
+
+func lowerModule(a *base.App, file, out string) error {
+	if out == "" || out == "-" {
+		return base.Usage("give --out FILE: the file for the lowered module")
+	}
+	compiled, err := userfile.Read(file, lower.MaxInputBytes)
+	if err != nil {
+		return err
+	}
+	lowered, err := lower.Module(compiled)
+	if err != nil {
+		return &base.ExitError{Code: base.ExitRefuted, Err: fmt.Errorf("cannot lower %s: %w", file, err)}
+	}
+
+	names, err := funcnames.Encode(lowered.Binary, lowered.Names)
+	if err != nil {
+		return err
+	}
+	if err := a.WriteFile(funcnames.Path(out), names); err != nil {
+		return err
+	}
+	return a.WriteFile(out, lowered.Binary)
+}

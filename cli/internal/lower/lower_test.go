@@ -1,0 +1,243 @@
+package lower
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tetratelabs/wazero"
+
+	_ "github.com/lacre-metrology/lacre/algorithms/all"
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/core/testseed"
+	"github.com/lacre-metrology/lacre/sandbox/profile"
+	w "github.com/lacre-metrology/lacre/sandbox/wasmtest"
+)
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func mustLower(t testing.TB, compiled []byte) *Lowered {
+	t.Helper()
+	lowered, err := Module(compiled)
+	check(t, err)
+	return lowered
+}
+
+// An outcome is what a caller can see of a call.
+type outcome struct {
+	trapped bool
+	result  uint32
+	memory  string // the part below the output region, where the tests' modules write
+}
+
+// interpret calls measure on wazero's interpreter, which implements floating point and function pointers natively.
+func interpret(t *testing.T, module []byte) outcome {
+	t.Helper()
+	runtime := wazero.NewRuntimeWithConfig(t.Context(), wazero.NewRuntimeConfigInterpreter())
+	defer runtime.Close(t.Context())
+	instance, err := runtime.Instantiate(t.Context(), module)
+	check(t, err)
+
+	results, err := instance.ExportedFunction(profile.ExportMeasure).Call(t.Context(), 0)
+	memory, _ := instance.Memory().Read(0, w.OutputPtr)
+	if err != nil {
+		return outcome{trapped: true, memory: string(memory)}
+	}
+	return outcome{result: uint32(results[0]), memory: string(memory)}
+}
+
+// compare fails unless a module behaves in the same way before and after lowering.
+func compare(t *testing.T, name string, compiled []byte) outcome {
+	t.Helper()
+	before := interpret(t, compiled)
+	after := interpret(t, mustLower(t, compiled).Binary)
+	if before != after {
+		t.Fatalf("%s:\nbefore lowering: trapped %t, result %d, memory %x\nafter lowering:  trapped %t, result %d, memory %x",
+			name, before.trapped, before.result, before.memory, after.trapped, after.result, after.memory)
+	}
+	return before
+}
+
+// Package routines tests the arithmetic. This test shows that each opcode gets the right routine.
+func TestEachInstructionGetsItsRoutine(t *testing.T) {
+	for _, o := range operations() {
+		for _, last := range boundaries {
+			var body []byte
+			for i, first := range boundaries {
+				body = append(body, w.I32Const(int32(8*i))...)
+				if len(o.operands) == 2 {
+					body = append(body, constant(o.operands[0], first)...)
+				}
+				body = w.Cat(body, constant(o.operands[0], last), o.code, withoutPayload(o.result, 1),
+					w.Store(stores[rank(o.result)], 0, 0))
+			}
+			m := w.WithMeasure([]byte{o.result}, body, w.I32Const(0), w.End)
+			compare(t, fmt.Sprintf("%s of %g", o.name, last), m.Encode())
+		}
+	}
+}
+
+func TestGeneratedModulesKeepTheirBits(t *testing.T) {
+	const modules = 300
+	seed := testseed.New(t)
+	trapped := 0
+	for index := range uint64(modules) {
+		if compare(t, fmt.Sprint("module ", index), generate(seed, index)).trapped {
+			trapped++
+		}
+	}
+	if trapped == 0 || trapped > modules/2 {
+		t.Errorf("%d of %d modules trapped; want some, but at most half", trapped, modules)
+	}
+}
+
+func TestGrownMemoryIsUsableAndBounded(t *testing.T) {
+	const lastWord = profile.MaxMemoryPages*profile.PageBytes - 4
+	grow := func(pages int32) []byte { return w.Cat(w.I32Const(pages), w.Op(0x40, 0)) }
+	keep := func(address int32, value []byte) []byte {
+		return w.Cat(w.I32Const(address), value, w.Store(0x36, 0, 0))
+	}
+	m := w.WithMeasure(nil,
+		keep(0, grow(profile.MaxMemoryPages-1)), keep(4, grow(1)), keep(8, grow(0)),
+		keep(lastWord, w.I32Const(7)), w.I32Const(lastWord), w.Store(0x28, 0, 0), w.End)
+	m.MemoryMax = math.MaxUint16
+
+	got := interpret(t, mustLower(t, m.Encode()).Binary)
+	if want := "\x01\x00\x00\x00\xff\xff\xff\xff\x40\x00\x00\x00"; got.result != 7 || got.memory[:len(want)] != want {
+		t.Errorf("result %d, sizes %x; want 7, %x", got.result, got.memory[:len(want)], want)
+	}
+}
+
+func TestBuiltInModulesKeepTheirBytes(t *testing.T) {
+	for _, i := range instrument.All() {
+		for _, m := range i.Modules {
+			if !bytes.Equal(mustLower(t, m.Bytes()).Binary, m.Bytes()) {
+				t.Errorf("lowering changes %s %s", m.Name, m.Version)
+			}
+		}
+	}
+}
+
+func TestLoweringIsRepeatable(t *testing.T) {
+	seed := testseed.New(t)
+	for index := range uint64(20) {
+		compiled := generate(seed, index)
+		original := slices.Clone(compiled)
+		if !bytes.Equal(mustLower(t, compiled).Binary, mustLower(t, compiled).Binary) {
+			t.Errorf("module %d gives two different results", index)
+		}
+		if !bytes.Equal(compiled, original) {
+			t.Errorf("the input of module %d was modified", index)
+		}
+	}
+}
+
+// named appends a name section to a module. The first name is that of measure.
+func named(module []byte, names ...string) []byte {
+	entries := w.U(uint64(len(names)))
+	for i, name := range names {
+		entries = w.Cat(entries, w.U(uint64(w.Measure+i)), w.Vec([]byte(name)))
+	}
+	section := w.Custom("name", w.Cat([]byte{1}, w.Vec(entries)))
+	return w.Cat(module, []byte{section.ID}, w.Vec(section.Content))
+}
+
+func TestOnlyUsedFunctionsRemainWithTheirNames(t *testing.T) {
+	m := w.WithMeasure(nil, w.Call(w.Measure+2), w.End)
+	m.AddFunction(w.TypeGetter, nil, constant(w.F32, 2), w.Op(0x91, 0xbc), w.End)
+	m.AddFunction(w.TypeGetter, nil, constant(w.F32, 2), w.Op(0x8c, 0xbc), w.End)
+	m.Exports = append(m.Exports, w.Export{Name: "extra", Index: w.Measure + 1})
+
+	lowered := mustLower(t, named(m.Encode(), "measure", "unused", "negate"))
+	if want := []string{"", "", "", "", "", "measure", "negate", "f32.neg"}; !slices.Equal(lowered.Names, want) {
+		t.Errorf("the functions are %q, want %q", lowered.Names, want)
+	}
+}
+
+// withSection returns the smallest module with one more section.
+func withSection(section w.Section) []byte {
+	return w.Assemble(append(w.Minimal().Sections(), section))
+}
+
+type refusal struct {
+	module []byte
+	want   string
+}
+
+func refusals() []refusal {
+	recursive := w.WithMeasure(nil, w.Call(w.Measure+1), w.End)
+	recursive.AddFunction(w.TypeGetter, nil, w.Call(w.Measure+1), w.End)
+	pointing := w.WithMeasure(nil, w.Get(0), w.Get(0), callIndirect(w.TypeMeasure), w.End)
+	printf := w.Cat([]byte{1}, w.Vec([]byte("wasi")), w.Vec([]byte("fd_write\n")), []byte{0, 0})
+	body := func(code ...byte) []byte { return w.WithMeasure(nil, code, w.End).Encode() }
+	minimal := w.Minimal().Encode()
+
+	return []refusal{
+		{nil, "not a WebAssembly module"},
+		{[]byte("int main() {}"), "not a WebAssembly module"},
+		{minimal[:len(minimal)-1], "ends too early"},
+		{named(recursive.Encode(), "measure", "factorial"), `"factorial" -> "factorial"; replace the recursion`},
+		{withTable(pointing, w.Measure), "function 5 -> a function pointer -> function 5"},
+		{withSection(w.Section{ID: profile.SectionImport, Content: printf}), `imports "fd_write\n"`},
+		{withSection(w.Section{ID: profile.SectionStart, Content: []byte{0}}), "start function"},
+		{withSection(w.Custom("linking", nil)), "object file"},
+		{withSection(w.Custom("lacre.module", []byte("other 1.0.0"))), "lacre.module is repeated"},
+		{withSection(w.Section{ID: profile.SectionData, Content: []byte{1, 1, 0}}), "passive segment"},
+		{withSection(w.Section{ID: profile.SectionData, Content: make([]byte, maxSectionBytes+1)}), "bytes of code or data"},
+		{named(body(0xfd, 0), "vector"), `instruction 0xfd in "vector" needs an extension`},
+		{body(0xfc, 0x8a, 0x02, 0, 0), "needs an extension"},
+		{body(0x20, 1), "local 1 does not exist"},
+		{body(0x23, 0), "global 0 does not exist"},
+		{body(0x10, 6), "function 6 does not exist"},
+		{body(0x41, 0x80, 0x80, 0x80, 0x80, 0x08), "integer is too large"},
+	}
+}
+
+func TestRefusalsNameTheirCause(t *testing.T) {
+	for _, r := range refusals() {
+		if _, err := Module(r.module); err == nil || !strings.Contains(err.Error(), r.want) {
+			t.Errorf("got %v, want an error with %q", err, r.want)
+		}
+	}
+}
+
+func TestTheResultMustSatisfyTheProfile(t *testing.T) {
+	m := w.Minimal()
+	m.MemoryMin = profile.MaxMemoryPages + 1
+	m.MemoryMax = m.MemoryMin
+	if _, err := Module(m.Encode()); !errors.Is(err, profile.ReasonMemory) {
+		t.Errorf("got %v, want %v", err, profile.ReasonMemory)
+	}
+}
+
+// FuzzModule checks that lowering does not panic, and that its result needs no further lowering.
+func FuzzModule(f *testing.F) {
+	for _, r := range refusals() {
+		if len(r.module) < profile.MaxModuleBytes {
+			f.Add(r.module)
+		}
+	}
+	for index := range uint64(4) {
+		f.Add(named(generate(1, index), "measure", "first"))
+	}
+	f.Fuzz(func(t *testing.T, compiled []byte) {
+		lowered, err := Module(compiled)
+		if err != nil {
+			return
+		}
+		_, err = profile.Check(lowered.Binary)
+		check(t, err)
+		if again := mustLower(t, lowered.Binary); !bytes.Equal(again.Binary, lowered.Binary) {
+			t.Error("lowering the result changes it")
+		}
+	})
+}
