@@ -67,7 +67,8 @@ func compare(t *testing.T, name string, compiled []byte) outcome {
 	return before
 }
 
-// Package routines tests the arithmetic. This test shows that each opcode gets the right routine.
+// Package routines tests the arithmetic. This test shows that each opcode gets the right routine, and that the routine
+// works when it is inlined and finds old values in its locals.
 func TestEachInstructionGetsItsRoutine(t *testing.T) {
 	for _, o := range operations() {
 		for _, last := range boundaries {
@@ -80,7 +81,7 @@ func TestEachInstructionGetsItsRoutine(t *testing.T) {
 				body = w.Cat(body, constant(o.operands[0], last), o.code, withoutPayload(o.result, 1),
 					w.Store(stores[rank(o.result)], 0, 0))
 			}
-			m := w.WithMeasure([]byte{o.result}, body, w.I32Const(0), w.End)
+			m := w.WithMeasure([]byte{o.result}, w.Block(0x03, w.Void, body), w.I32Const(0), w.End)
 			compare(t, fmt.Sprintf("%s of %g", o.name, last), m.Encode())
 		}
 	}
@@ -114,6 +115,28 @@ func TestGrownMemoryIsUsableAndBounded(t *testing.T) {
 	got := interpret(t, mustLower(t, m.Encode()).Binary)
 	if want := "\x01\x00\x00\x00\xff\xff\xff\xff\x40\x00\x00\x00"; got.result != 7 || got.memory[:len(want)] != want {
 		t.Errorf("result %d, sizes %x; want 7, %x", got.result, got.memory[:len(want)], want)
+	}
+}
+
+func TestInliningStopsAtTheLimitsOfTheProfile(t *testing.T) {
+	sum := w.Cat(constant(w.F64, 0.1), bytes.Repeat(w.Cat(constant(w.F64, 0.7), w.Op(0xa0)), 10))
+	inLoop := w.Block(0x03, w.Void, w.I32Const(0), sum, w.Store(0x39, 0, 0))
+	newModule := func() *w.Module { return w.WithMeasure(nil, inLoop, w.I32Const(0), w.End) }
+	if names := mustLower(t, newModule().Encode()).Names; slices.Contains(names, "f64.add") {
+		t.Errorf("a small module still calls f64.add: %q", names)
+	}
+
+	large := newModule()
+	large.SetGetter(profile.ExportInputPtr, profile.PageBytes-profile.MinInputBytes)
+	large.SetGetter(profile.ExportInputCap, profile.MinInputBytes)
+	large.Data = []w.Data{{Bytes: make([]byte, profile.MaxModuleBytes-2000)}}
+	manyLocals := newModule()
+	manyLocals.Functions[w.Measure].Locals = bytes.Repeat([]byte{w.I32}, profile.MaxLocals-1)
+	for name, m := range map[string]*w.Module{"large": large, "many locals": manyLocals} {
+		compare(t, name, m.Encode())
+		if !slices.Contains(mustLower(t, m.Encode()).Names, "f64.add") {
+			t.Errorf("%s: every call was inlined, so the module is not near a limit", name)
+		}
 	}
 }
 
