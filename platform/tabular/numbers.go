@@ -55,7 +55,7 @@ func ReadNumbers(text string, o Options) (*Numbers, error) {
 			t.separator = ';'
 		}
 	}
-	if t.rows, err = split(text, t.separator, o.MaxRows+maxHead, true); err != nil {
+	if t.rows, err = split(text, t.separator, o.MaxRows, maxHead, true); err != nil {
 		return nil, err
 	}
 	all := t.rows

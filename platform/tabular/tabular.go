@@ -95,13 +95,14 @@ func lines(text string) (_ string, separator rune, err error) {
 }
 
 // split parses the text that lines() returned into rows. If comments is set, lines that begin with # become rows
-// marked as comments, and quotes in them are not interpreted.
-func split(text string, separator rune, maxRows int, comments bool) ([]Row, error) {
+// marked as comments, and quotes in them are not interpreted. It allows spare rows beyond maxRows, for titles and
+// footers.
+func split(text string, separator rune, maxRows, spare int, comments bool) ([]Row, error) {
 	var aside []Row
 	if comments && strings.Contains(text, "#") {
 		text, aside = setAside(text, separator)
-		if len(aside) > maxRows {
-			return nil, &Error{Line: aside[maxRows].Line, Reason: fmt.Sprintf("more than %d comments", maxRows)}
+		if len(aside) > maxRows+spare {
+			return nil, &Error{Line: aside[maxRows+spare].Line, Reason: fmt.Sprintf("more than %d comments", maxRows)}
 		}
 	}
 	in := csv.NewReader(strings.NewReader(text))
@@ -138,7 +139,7 @@ func split(text string, separator rune, maxRows int, comments bool) ([]Row, erro
 		for len(aside) > 0 && aside[0].Line < line {
 			rows, aside = append(rows, aside[0]), aside[1:]
 		}
-		if rows = append(rows, Row{Line: line, Cells: cells}); len(rows) > maxRows {
+		if rows = append(rows, Row{Line: line, Cells: cells}); len(rows) > maxRows+spare {
 			return nil, &Error{Line: line, Reason: fmt.Sprintf("more than %d rows", maxRows)}
 		}
 	}
@@ -219,7 +220,7 @@ func Paragraphs(text string, maxRows int) ([]Row, error) {
 			return nil, err
 		}
 	}
-	rows, err := split(text, separator, maxRows, false)
+	rows, err := split(text, separator, maxRows, 0, false)
 	if err != nil {
 		return nil, err
 	}
