@@ -1,6 +1,7 @@
 package meter
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/sample"
+	"github.com/lacre-metrology/lacre/internal/wav"
 	"github.com/lacre-metrology/lacre/platform/tabular"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -64,6 +66,7 @@ type Recording struct {
 	Channels [][]int16 // one slice per channel, ready for Capture.Channels
 	Names    []string  // each channel's heading, such as "I (mA)"; empty if it has none
 	Remarks  []string  // notes for the user on parts of the file that are not samples, and on lost resolution
+	RateHz   float64   // the sample rate of a WAV file; 0 for a text file
 }
 
 // ImportCSV is ReadRecording without the remarks.
@@ -88,6 +91,10 @@ func ImportCSV(r io.Reader, options ImportOptions) ([][]int16, error) {
 // The sampling rate is the meter's (Config), and the rows must have been taken at that
 // rate. Nothing is resampled. Errors that concern a line are *LineError.
 // testdata/example.csv is an example.
+//
+// A WAV file with 16-bit or 24-bit PCM is recognised by its content. Its samples are counts, and are never scaled
+// automatically. A scale that would round one is an error, and 24 bits need Wide or a scale. The options for
+// separators and times do not apply.
 func ReadRecording(r io.Reader, options ImportOptions) (*Recording, error) {
 	if notFinite(options.Scale) || notFinite(options.Offset) {
 		return nil, fmt.Errorf("scale %v and offset %v are not finite", options.Scale, options.Offset)
@@ -95,6 +102,20 @@ func ReadRecording(r io.Reader, options ImportOptions) (*Recording, error) {
 	if slices.ContainsFunc(options.Scales, func(s float64) bool { return notFinite(s) || s == 0 }) {
 		return nil, fmt.Errorf("scales %v: want a finite one other than 0 for each channel", options.Scales)
 	}
+
+	content := bufio.NewReader(r)
+	head, err := content.Peek(wav.HeadBytes)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	if wav.Is(head) {
+		return readWAV(content, options)
+	}
+	return readCSV(content, options)
+}
+
+// readCSV is ReadRecording for a text file.
+func readCSV(r io.Reader, options ImportOptions) (*Recording, error) {
 	if options.Wide && options.Scale == 0 && options.Scales == nil {
 		return nil, errors.New("wide counts need a scale other than 0; use 1 if the file contains counts")
 	}
