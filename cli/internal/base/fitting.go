@@ -1,6 +1,7 @@
 package base
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,7 +31,7 @@ type Fitting struct {
 
 // Flags declares --recording, --rate and the flags of ParameterFlags.
 func (t *Fitting) Flags(f *pflag.FlagSet) {
-	t.Recording.Flags(f, "CSV recording of the instrument, used as an additional input for the schema check "+
+	t.Recording.Flags(f, "recording of the instrument, used as an additional input for the schema check "+
 		"(repeat)", "with --recording: rows per second of the recordings, in Hz")
 	t.ParameterFlags(f)
 }
@@ -125,8 +126,8 @@ func (t *Fitting) Vectors(a *App, schema *approval.Schema, settings [][]int64) (
 		of, _ := instrument.Like(schema.Definition())
 		t.Recording.scaledBy(of, settings[0])
 	}
-	if (len(t.Recording.Files) > 0) != (t.Recording.Options.RateHz > 0) {
-		return nil, Usage("give --recording FILE and --rate HZ together")
+	if (len(t.Recording.Files) > 0) != t.Recording.HasRate() {
+		return nil, Usage("give --recording FILE and --rate HZ together, unless every FILE is an existing WAV file")
 	}
 	recordings, err := t.Recording.Read(a)
 	if err != nil {
@@ -134,14 +135,14 @@ func (t *Fitting) Vectors(a *App, schema *approval.Schema, settings [][]int64) (
 	}
 	var list []fit.Vector
 	for i, file := range t.Recording.names {
+		rate := Millihertz(cmp.Or(t.Recording.Options.RateHz, t.Recording.statedHz[file]))
 		for _, values := range settings {
 			name := file
 			if len(settings) > 1 {
 				name = fmt.Sprintf("%s with the parameters %v", file, values)
 			}
 			list = append(list, fit.Vector{Name: name,
-				Input: abi.Input{SampleRateMillihertz: Millihertz(t.Recording.Options.RateHz), Parameters: values,
-					Samples: recordings[i]}})
+				Input: abi.Input{SampleRateMillihertz: rate, Parameters: values, Samples: recordings[i]}})
 		}
 	}
 	return list, nil

@@ -11,32 +11,60 @@ import (
 	"github.com/lacre-metrology/lacre/meter"
 )
 
-// ListRecordings replaces each folder among paths with its .csv, .tsv and .txt files that are not hidden. It leaves
-// out the reference table, which a folder or a pattern such as *.csv may include.
-func ListRecordings(paths []string, reference string) ([]string, error) {
+// ListRecordings replaces each folder among paths with its recordings. It leaves out the reference table, which a
+// folder or a pattern such as *.csv may include.
+func (a *App) ListRecordings(paths []string, reference string) ([]string, error) {
+	isTable := func(file string) bool { return reference != "" && SameFile(file, reference) }
 	var files []string
 	for _, path := range paths {
 		if info, err := os.Stat(path); err != nil || !info.IsDir() {
 			files = append(files, path) // reading it reports the error
 			continue
 		}
-		entries, err := os.ReadDir(path)
+		texts, sounds, err := listFolder(path)
 		if err != nil {
 			return nil, err
 		}
-		entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool {
-			isText := slices.Contains([]string{".csv", ".tsv", ".txt"}, strings.ToLower(filepath.Ext(e.Name())))
-			return !isText || e.IsDir() || strings.HasPrefix(e.Name(), ".")
-		})
-		if len(entries) == 0 {
-			return nil, Usage("the folder %s has no .csv, .tsv or .txt file: give the recordings by name", path)
+		if len(texts)+len(sounds) == 0 {
+			return nil, Usage("the folder %s has no .csv, .tsv, .txt or .wav file: give the recordings by name", path)
 		}
-		for _, e := range entries {
-			files = append(files, filepath.Join(path, e.Name()))
+
+		// Release 0.5.0 ignored WAV files, and a folder of text recordings must keep its result.
+		texts = slices.DeleteFunc(texts, isTable)
+		if len(texts) == 0 {
+			files = append(files, sounds...)
+			continue
+		}
+		files = append(files, texts...)
+		for _, sound := range sounds {
+			if !slices.ContainsFunc(paths, func(given string) bool { return filepath.Clean(given) == sound }) {
+				a.Say("warning: WAV files such as %s are left out, because their folder has text recordings; to "+
+					"include them, give them by name", sound)
+				break
+			}
 		}
 	}
-	isTable := func(file string) bool { return reference != "" && SameFile(file, reference) }
 	return slices.DeleteFunc(files, isTable), nil
+}
+
+// listFolder returns the paths of a folder's text files and WAV files that are not hidden.
+func listFolder(folder string) (texts, sounds []string, err error) {
+	entries, err := os.ReadDir(folder)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, e := range entries {
+		if e.IsDir() || strings.HasPrefix(e.Name(), ".") {
+			continue
+		}
+		switch path := filepath.Join(folder, e.Name()); strings.ToLower(filepath.Ext(path)) {
+		case ".csv", ".tsv", ".txt":
+			texts = append(texts, path)
+		case ".wav":
+			sounds = append(sounds, path)
+		}
+	}
+	return texts, sounds, nil
 }
 
 // Reading returns the flags that a type test's report records. Call it before Read, which changes them.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/cli/internal/intervalfile"
+	"github.com/lacre-metrology/lacre/cli/internal/labtest"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/meter/simulate"
 	"github.com/lacre-metrology/lacre/platform/userfile"
@@ -29,6 +31,9 @@ units may precede the numbers. Stated units and rates are applied or checked. A
 line with a single cell that starts with # is a comment. A time column is
 checked and then ignored; select it with --time-column. If a cell is missing,
 ambiguous or not a number, the command reports the line and signs nothing.
+
+A WAV file with 16-bit or 24-bit PCM is a recording too. It states its rate, and
+its counts are never rounded, so 24 bits need --wide.
 
 ` + CountsForm
 
@@ -49,6 +54,8 @@ type RecordingFlags struct {
 	// MeterNumbers identify the meter. Each table that is read must agree with them, and adds its own.
 	MeterNumbers intervalfile.MeterNumbers
 	renumbered   bool
+
+	statedHz map[string]float64 // the rates of the WAV files that Read returned, by name
 }
 
 // Flags declares the flags for recordings. files and rate are the help texts of --recording and --rate.
@@ -66,6 +73,23 @@ func (r *RecordingFlags) Flags(f *pflag.FlagSet, files, rate string) {
 	f.StringVar(&r.times, "time-column", "",
 		"columns with times or row numbers, as in 1 or 1,2, or \"none\" (default: from the file)")
 	f.BoolVar(&r.Options.DecimalComma, "decimal-comma", false, "numbers are written as 0,25 (default: from the file)")
+}
+
+// onlyWAV reports whether there are recordings, and all are WAV files. Those need neither --rate nor --scale.
+func (r *RecordingFlags) onlyWAV() bool {
+	return len(r.Files) > 0 && !slices.ContainsFunc(r.Files, func(file string) bool { return !labtest.IsWAV(file) })
+}
+
+// HasRate reports whether --rate is given, or all recordings state their rate.
+func (r *RecordingFlags) HasRate() bool {
+	return r.Options.RateHz > 0 || r.Options.RateHz == 0 && r.onlyWAV()
+}
+
+// ExpectRate sets the rate that WAV files must state, unless --rate is given.
+func (r *RecordingFlags) ExpectRate(millihertz uint64) {
+	if r.Options.RateHz == 0 && r.onlyWAV() {
+		r.Options.RateHz = float64(millihertz) / 1000
+	}
 }
 
 // Read reads all recordings as [file][channel][sample], and prints what it skipped.
@@ -93,13 +117,14 @@ func (r *RecordingFlags) Read(a *App) ([][][]int16, error) {
 	if err := r.timeColumns(); err != nil {
 		return nil, err
 	}
-	if r.Valued && r.unknown && len(r.Options.Scales) == 0 {
+	if r.Valued && r.unknown && len(r.Options.Scales) == 0 && !r.onlyWAV() {
 		return nil, Usage("give --scale: the module is not built in, so the number of converter counts per unit of the " +
 			"file is unknown; use 1 if the file contains counts, or 0 if only the shape of the signals matters")
 	}
 	if len(r.Options.Scales) == 1 {
 		r.Options.Scale, r.Options.Scales = r.Options.Scales[0], nil
 	}
+	r.statedHz = map[string]float64{}
 	list := make([][][]int16, len(r.Files))
 	for i, file := range r.Files {
 		if err := checkCompanion(file); err != nil && r.Options.Scale == 0 && r.Options.Scales == nil {
@@ -116,6 +141,7 @@ func (r *RecordingFlags) Read(a *App) ([][][]int16, error) {
 			a.Say("%s: %s", file, remark)
 		}
 		list[i] = recording.Channels
+		r.statedHz[file] = recording.RateHz
 	}
 	return list, nil
 }
@@ -141,7 +167,12 @@ func (r *RecordingFlags) timeColumns() error {
 
 // scaled reads a recording again if its scale must not be derived from the largest deviation in the file.
 func (r *RecordingFlags) scaled(a *App, file string, recording *meter.Recording) (*meter.Recording, error) {
-	if r.unknown && !r.Valued {
+	isWAV := recording.RateHz != 0
+	if isWAV && r.scaleOf != nil {
+		return nil, Usage("%s has counts, not volts and amperes: give --scale 1 if they are those of the meter's "+
+			"converter", file)
+	}
+	if r.unknown && !r.Valued && !isWAV {
 		a.Say("%s: scaled to fill the converter's range; if the module needs the true counts, give --scale "+
 			"(1 where the file has counts)", file)
 	}

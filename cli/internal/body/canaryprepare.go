@@ -84,8 +84,8 @@ func runCanaryPrepare(ctx context.Context, a *base.App, p *canaryPrepare, meterI
 		return base.Usage("give --id ID, --out FILE (for the secret) and --draft FILE")
 	case p.vectors < 1:
 		return base.Usage("--passes is %d, want at least 1", p.vectors)
-	case (len(p.recording.Files) > 0) != (p.recording.Options.RateHz > 0):
-		return base.Usage("give --recording FILE and --rate HZ together")
+	case (len(p.recording.Files) > 0) != p.recording.HasRate():
+		return base.Usage("give --recording FILE and --rate HZ together, unless every FILE is an existing WAV file")
 	}
 	t, err := p.prepare(ctx, a, meterID)
 	if err != nil {
@@ -184,6 +184,7 @@ func (p *canaryPrepare) recordings(a *base.App, c *canary.Conditions) ([][][]int
 		}
 		return c.Simulate(p.vectors, seed)
 	}
+	p.recording.ExpectRate(c.Parameters.SampleRateMillihertz)
 	if rate, want := p.recording.Options.RateHz, c.Parameters.SampleRateMillihertz; base.Millihertz(rate) != want {
 		return nil, fmt.Errorf("--rate is %g Hz, but meter %s samples at %g Hz; recordings are not resampled", rate,
 			c.Meter, float64(want)/1000)

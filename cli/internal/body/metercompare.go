@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/comparison"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/cli/internal/labtest"
 	"github.com/lacre-metrology/lacre/cli/internal/sitelink"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -106,7 +107,7 @@ inconclusive or could not be judged.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			m.options.OffsetGiven = c.Flags().Changed("clock-offset")
 			m.options.DateOrder = walltime.Order(c.Flag("date-order").Value.String()) // shared with recordings
-			if err := m.check(c.Flags().Changed, args); err != nil {
+			if err := m.check(a, c.Flags().Changed, args); err != nil {
 				return err
 			}
 			return m.run(c, a, args)
@@ -139,7 +140,7 @@ inconclusive or could not be judged.`,
 }
 
 // check rejects flags that would have no effect.
-func (m *meterCompare) check(given func(flag string) bool, args []string) (err error) {
+func (m *meterCompare) check(a *base.App, given func(flag string) bool, args []string) (err error) {
 	forRecordings := []string{"recording", "rate", "scale", "offset", "separator", "time-column", "decimal-comma",
 		"wide", "parameter", "values", "schema", "fuel-limit"}
 	forMeter := []string{"tolerance", "clock-offset", "server", "trust", "certificate-out", "url"}
@@ -173,7 +174,7 @@ func (m *meterCompare) check(given func(flag string) bool, args []string) (err e
 	}
 	recordings := &m.bench.Recording
 	if m.module != "" {
-		recordings.Files, err = base.ListRecordings(slices.Concat(args, recordings.Files), m.reference)
+		recordings.Files, err = a.ListRecordings(slices.Concat(args, recordings.Files), m.reference)
 		if err != nil {
 			return err
 		}
@@ -298,7 +299,7 @@ func (m *meterCompare) recordings(ctx context.Context, a *base.App,
 	}
 	return comparison.Recordings(ctx, table, comparison.Bench{Module: module, Schema: schema, Parameters: values,
 		FuelLimit: m.bench.fuelLimit, RateMillihertz: rate, Files: m.bench.Recording.Files, Scaling: scaling,
-		Read: read}, m.options)
+		Read: read, StatedRate: labtest.StatedRate}, m.options)
 }
 
 // sampleRate returns --rate in millihertz. An interval meter has a default.
@@ -355,6 +356,9 @@ func pointsText(r *comparison.Report) string {
 			fmt.Fprintf(&b, "outside: line %d: error %s at %s, with a stated uncertainty of %s: En %s\n", p.Line,
 				p.Error, p.Reference, p.Stated, p.En)
 		}
+	}
+	for _, demand := range r.Refusals {
+		fmt.Fprintln(&b, demand)
 	}
 	for _, o := range r.Omissions[:r.Counts.NotJudged] {
 		fmt.Fprintln(&b, omittedRowText(o))

@@ -70,11 +70,13 @@ measurements from a module that does not match its schema.
 
 Any module can be tested on a laboratory's recordings, given as files or folders.
 --reference, --permissible and --uncertainty work as in "lacre meter compare".
-This test also checks that both engines agree and that extreme inputs cause no
-trap, and measures the fuel of the longest input. If the instrument is not built
-in, --out or --html runs it even without --reference; the report then states
-that accuracy was not tested. Keep the recordings and the reference table
-unchanged: "lacre approval verify --rerun" finds them by their SHA-256.
+A refusal's name in place of a reference value demands that refusal. This test
+also checks that both engines agree, that no value is the lowest or highest
+int64, and that extreme inputs cause no trap. It measures the fuel of the
+longest input. If the instrument is not built in, --out or --html runs it even
+without --reference; the report then states that accuracy was not tested. Keep
+the recordings and the reference table unchanged: "lacre approval verify
+--rerun" finds them by their SHA-256.
 
 If the module traps or fails in another way, stderr explains the first failures
 as "lacre module run" does. The explanations are not part of a report.
@@ -103,7 +105,7 @@ a value to compare, or a criterion was inconclusive.`,
 			if err != nil {
 				return err
 			}
-			if err := m.prepare(c.Flags().Changed, module, args[1:]); err != nil {
+			if err := m.prepare(a, c.Flags().Changed, module, args[1:]); err != nil {
 				return err
 			}
 			err = diagnose.WithViolation(module, runModuleTest(c, a, &m, module))

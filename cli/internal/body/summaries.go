@@ -98,6 +98,9 @@ func summariseLabTest(r *labtest.Result, fits *fit.Report) base.Summary {
 	if limit := r.ProposedFuelLimit(); limit > 0 {
 		s.Next = []string{fmt.Sprintf("Draft the approval with --fuel-limit %d.", limit)}
 	}
+	if note := r.FuelNote(); note != "" {
+		s.Next = append(s.Next, note)
+	}
 	qualify(&s)
 	return s
 }
@@ -139,6 +142,13 @@ func addComparison(s *base.Summary, r *comparison.Report) {
 			s.Problems = append(s.Problems, text)
 		} else if p.Verdict != comparison.Pass {
 			s.Warnings = append(s.Warnings, text)
+		}
+	}
+	for _, demand := range r.Refusals {
+		if demand.Verdict == comparison.Fail {
+			s.Problems = append(s.Problems, demand.String())
+		} else if demand.Verdict != comparison.Pass {
+			s.Warnings = append(s.Warnings, demand.String())
 		}
 	}
 	for _, o := range r.Omissions[:r.Counts.NotJudged] {

@@ -12,8 +12,8 @@
 //   - The test of consistency (consistency.go) runs only on request, and never improves a verdict.
 //   - A row and a measurement are paired only if each is the other's only candidate.
 //   - Rows that are paired by time are judged only if the times single out that pairing (clocks.go).
-//   - Every row and every measurement appears in the report, either as a point or as an omission.
-//   - The comparison passes only if every row was judged and passed.
+//   - Every row and every measurement appears in the report, as a point, a demand or an omission.
+//   - The comparison passes only if every row was judged and passed, and at least one has a reference value.
 //   - The same inputs give the same report, byte for byte. It contains no clock reading and no directory.
 package comparison
 
@@ -180,6 +180,10 @@ type Report struct {
 	Value   string  `json:"value"`
 	Unit    string  `json:"unit"`
 
+	// The parts of Summary on the reference values and on the demanded refusals.
+	ValueSummary   string `json:"-"`
+	RefusalSummary string `json:"-"`
+
 	Reference   Reference `json:"reference"`
 	Instrument  []Fact    `json:"instrument"`
 	Pairing     string    `json:"pairing"`
@@ -194,7 +198,8 @@ type Report struct {
 	Consistency *Consistency `json:"consistency,omitempty"` // only with Options.Consistency
 
 	Points    []Point    `json:"points"`
-	Omissions []Omission `json:"omissions"` // first the rows, then the measurements without a row
+	Refusals  []Demand   `json:"refusals,omitempty"` // not included in Counts
+	Omissions []Omission `json:"omissions"`          // first the rows, then the measurements without a row
 	// Reservations are reasons, other than points and omissions, why the comparison cannot pass.
 	Reservations []string `json:"reservations,omitempty"`
 	Warnings     []string `json:"warnings,omitempty"` // reasons why the verdict may mislead
@@ -277,6 +282,9 @@ type measurement struct {
 	captured string // to the second; empty for a recording
 	// kind and cause are set if the value must not be judged.
 	kind, cause string
+
+	code            string // name of a recording's result code
+	refusedBySchema bool   // the module completed, and gave one of the schema's refusals
 }
 
 // A span is the range [from, to) of the sorted measurements that are candidates for a row.
@@ -320,6 +328,15 @@ func (r *Report) judge(rows []*reference, spans []span, list []measurement, by P
 	claimed, used := claims(spans, len(list)), make([]bool, len(list))
 	for i, ref := range rows {
 		s := spans[i]
+		if ref.refusal != "" {
+			var m *measurement
+			if s.paired(claimed) {
+				m = &list[s.from]
+				used[s.from] = true
+			}
+			r.addDemand(ref, s, m)
+			continue
+		}
 		omission := Omission{Kind: Ambiguous, Line: ref.line, Key: ref.key, Reference: exact(ref.value)}
 		switch {
 		case s.from == s.to:
@@ -344,7 +361,8 @@ func (r *Report) judge(rows []*reference, spans []span, list []measurement, by P
 		}
 		r.Omissions = append(r.Omissions, omission)
 	}
-	r.Counts.Rows, r.Counts.NotJudged = len(rows), len(r.Omissions)
+	r.Counts.Rows = len(rows) - len(r.Refusals)
+	r.Counts.NotJudged = len(r.Omissions)
 	for i, m := range list {
 		if used[i] {
 			continue
@@ -397,10 +415,10 @@ func (r *Report) addPoint(ref *reference, m *measurement) {
 // conclude sets the overall verdict, the summary and the statistics.
 func (r *Report) conclude() {
 	c := r.Counts
-	switch {
-	case c.Fail > 0:
+	switch demands := JudgeDemands(r.Refusals); {
+	case c.Fail > 0 || demands == Fail:
 		r.Verdict = Fail
-	case c.Pass == c.Rows && len(r.Reservations) == 0:
+	case c.Pass == c.Rows && demands == Pass && len(r.Reservations) == 0:
 		r.Verdict = Pass
 	default:
 		r.Verdict = Inconclusive
@@ -433,6 +451,12 @@ func (r *Report) conclude() {
 	}
 	if c.Unpaired > 0 {
 		r.Summary += fmt.Sprintf(" %s had no reference value.", counted(c.Unpaired, "measurement"))
+	}
+
+	r.ValueSummary = r.Summary
+	if len(r.Refusals) > 0 {
+		r.RefusalSummary = r.summariseDemands()
+		r.Summary += " " + r.RefusalSummary
 	}
 }
 

@@ -31,6 +31,11 @@ type Bench struct {
 	Files []string // names of the recordings
 	// Read returns the samples of one of Files, by channel. It is called once for each paired recording.
 	Read func(file string, rateMillihertz uint64) ([][]int16, error)
+	// StatedRate returns the sample rate that one of Files states, or 0. It is called only if neither the row nor
+	// RateMillihertz gives one, and may be nil.
+	StatedRate func(file string) (millihertz uint64, err error)
+
+	ValuesOnly bool // no row can demand a refusal
 }
 
 // batchSize limits the number of recordings in memory.
@@ -71,20 +76,6 @@ func Recordings(ctx context.Context, t *Table, b Bench, o Options) (*Report, err
 	if err != nil {
 		return nil, err
 	}
-	rows, err := l.references(&o)
-	if err != nil {
-		return nil, err
-	}
-	report := newReport(l, &o, f)
-	if err := l.readValues(&o, f, rows, report); err != nil {
-		return nil, err
-	}
-	rates, err := l.rates(&o)
-	if err != nil {
-		return nil, err
-	}
-	report.Permissible = []string{permissible.text(f.Unit)}
-	b.describe(report)
 
 	files := slices.Clone(b.Files)
 	slices.SortFunc(files, func(x, y string) int {
@@ -95,6 +86,29 @@ func Recordings(ctx context.Context, t *Table, b Bench, o Options) (*Report, err
 	for i, file := range files {
 		keys[i], list[i] = sortKey(file), measurement{label: baseName(file), limits: permissible}
 	}
+
+	var demanded demands
+	if !b.ValuesOnly {
+		if demanded, err = l.demands(&o, f, b.Schema.Refusals); err != nil {
+			return nil, err
+		}
+	}
+	l.restoreFooter(demanded, keys)
+	rows, err := l.references(&o)
+	if err != nil {
+		return nil, err
+	}
+	report := newReport(l, &o, f)
+	if err := l.readDemandsAndValues(&o, f, demanded, rows, report); err != nil {
+		return nil, err
+	}
+	rates, err := l.rates(&o)
+	if err != nil {
+		return nil, err
+	}
+	report.Permissible = []string{permissible.text(f.Unit)}
+	b.describe(report)
+
 	spans := make([]span, len(rows))
 	for i, ref := range rows {
 		spans[i] = named(keys, ref.key)
@@ -105,9 +119,9 @@ func Recordings(ctx context.Context, t *Table, b Bench, o Options) (*Report, err
 		if !s.paired(claimed) {
 			continue
 		}
-		rate := cmp.Or(rates[i], b.RateMillihertz)
-		if rate == 0 {
-			return nil, optionError("the sample rate of %s is missing: give --rate, or a column \"rate (Hz)\"", files[s.from])
+		rate, err := b.rate(files[s.from], rates[i])
+		if err != nil {
+			return nil, err
 		}
 		jobs = append(jobs, job{files[s.from], rate, &list[s.from]})
 	}
@@ -118,6 +132,20 @@ func Recordings(ctx context.Context, t *Table, b Bench, o Options) (*Report, err
 	}
 	report.judge(rows, spans, list, ByName)
 	return report, nil
+}
+
+// rate returns a recording's sample rate in mHz. ofRow is 0 unless the reference table gives it.
+func (b *Bench) rate(file string, ofRow uint64) (rate uint64, err error) {
+	rate = cmp.Or(ofRow, b.RateMillihertz)
+	if rate == 0 && b.StatedRate != nil {
+		if rate, err = b.StatedRate(file); err != nil {
+			return 0, err
+		}
+	}
+	if rate == 0 {
+		return 0, optionError("the sample rate of %s is missing: give --rate, or a column \"rate (Hz)\"", file)
+	}
+	return rate, nil
 }
 
 func (b *Bench) describe(r *Report) {
@@ -169,11 +197,13 @@ func (b *Bench) run(ctx context.Context, f approval.Field, jobs []job) error {
 	}
 	for i, result := range results {
 		m := jobs[i].into
+		m.code = result.Code
 		if result.Code == b.Schema.CodeName(abi.CodeValid) && result.Why == "" {
 			m.value = valueOf(result.Values, f)
 			m.stated = statedUncertainty(result.Values, f)
 			continue
 		}
+		m.refusedBySchema = result.Why == ""
 		m.kind, m.cause = Refused, refusalText(result.Code, cmp.Or(result.Why, result.Cause))
 	}
 	return nil

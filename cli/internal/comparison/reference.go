@@ -24,6 +24,7 @@ type reference struct {
 	at      time.Time // on the meter's clock
 
 	value, uncertainty *big.Rat
+	refusal            string // if set, the row demands this refusal, and has no value
 }
 
 // text returns a required cell.

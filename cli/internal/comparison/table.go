@@ -32,10 +32,17 @@ type Table struct {
 	name    string
 	digest  digest.Digest
 	rows    []row
+	footer  []footnote // the rows that were cut from the end
 	remarks []string
 	// pointIsDecimal is true if a full stop in a number must be a decimal point, because commas separate the columns.
 	pointIsDecimal bool
 	sheet          bool // the table comes from a workbook
+}
+
+// A footnote is a row of the footer, with its entry in Table.remarks.
+type footnote struct {
+	row
+	remark string
 }
 
 type row struct {
@@ -113,8 +120,10 @@ func ReadTable(name string, file []byte, sheet string) (t *Table, err error) {
 		texts[i] = tabular.Row{Line: r.line, Cells: r.texts()}
 	}
 	body, footer := tabular.CutFooter(texts, nil)
-	for _, remark := range footer {
-		t.remarks = append(t.remarks, "In the reference table, "+remark+".")
+	for i, remark := range footer { // t.rows has no empty row, so each one that is cut has a remark
+		note := footnote{t.rows[len(body)+i], "In the reference table, " + remark + "."}
+		t.footer = append(t.footer, note)
+		t.remarks = append(t.remarks, note.remark)
 	}
 	t.rows = t.rows[:len(body)]
 	return t, nil

@@ -36,6 +36,19 @@ func CheckTestReport(report []byte, terms *approval.Approval) ReportCheck {
 		c.Objections = append(c.Objections, found.Detail)
 	}
 	c.checkFuel(found, terms)
+	if found.Report == nil {
+		return c
+	}
+
+	if found.Report.ExceedsFuel(terms.FuelLimit) {
+		c.Objections = append(c.Objections, fmt.Sprintf("the type test cannot be rerun, because its fuel limit of %d "+
+			"exceeds the approval's of %d: approve that limit, or repeat the test with the lower one",
+			found.Report.FuelLimit, terms.FuelLimit))
+	}
+	if run := found.Report.UnjudgedInvalidValue(); run != nil {
+		c.Objections = append(c.Objections, fmt.Sprintf("the module gave the lowest or highest int64 as a value for "+
+			"%.80q, which may be a NaN or an overflow; a new type test fails on that", run.Name))
+	}
 	return c
 }
 

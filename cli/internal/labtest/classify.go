@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/lacre-metrology/lacre/cli/internal/comparison"
 	"github.com/lacre-metrology/lacre/core/approval"
@@ -81,6 +82,16 @@ func (r *Report) classify(terms *approval.Approval) Finding {
 		Longest: longest(r.runs()), Costliest: costliest(r.recorded())}
 }
 
+// UnjudgedInvalidValue returns a run that the first format counts as measured, although a new test would fail on its
+// value. It returns nil if there is none.
+func (r *Report) UnjudgedInvalidValue() *Run {
+	runs := having(r.runs(), measured)
+	if i := slices.IndexFunc(runs, hasInvalidValue); i >= 0 {
+		return &runs[i]
+	}
+	return nil
+}
+
 func otherModule(tested string, terms *approval.Approval) Finding {
 	return Finding{Class: OtherModule,
 		Detail: fmt.Sprintf("the report is about module %.80q, but the approval is for %s", tested, terms.Module)}
@@ -93,6 +104,9 @@ func (r *Report) conclusion() string {
 	case Passed:
 		text = fmt.Sprintf("every reference value of %.60q (%d in all) was met within %.60q, and no criterion failed",
 			r.Accuracy.Value, len(r.Accuracy.Points), r.Accuracy.Method.Permissible)
+		if len(r.Refusals) > 0 {
+			text += fmt.Sprintf("; the module gave every demanded refusal (%d in all)", len(r.Refusals))
+		}
 	case AccuracyNotTested:
 		text = "no criterion failed, but accuracy was not tested, because there were no reference values"
 	case Inconclusive:

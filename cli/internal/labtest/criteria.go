@@ -21,6 +21,7 @@ const (
 // Criteria holds the results of a test's requirements.
 type Criteria struct {
 	Accuracy   Status `json:"accuracy"`
+	Refusals   Status `json:"refusals,omitempty"` // empty unless a refusal is demanded
 	Recordings Status `json:"recordings"`
 	Schema     Status `json:"schema"`
 	Extremes   Status `json:"extreme_inputs"`
@@ -29,12 +30,12 @@ type Criteria struct {
 
 // judge derives the criteria from the runs. The comparison of the engines cannot be derived, and is copied.
 func (r *Report) judge() Criteria {
-	return Criteria{Accuracy: r.judgeAccuracy(), Recordings: r.judgeRecordings(), Schema: r.judgeSchema(),
-		Extremes: r.judgeExtremes(), Engines: r.Criteria.Engines}
+	return Criteria{Accuracy: r.judgeAccuracy(), Refusals: r.judgeRefusals(), Recordings: r.judgeRecordings(),
+		Schema: r.judgeSchema(), Extremes: r.judgeExtremes(), Engines: r.Criteria.Engines}
 }
 
 func (c Criteria) verdict() Class {
-	all := []Status{c.Accuracy, c.Recordings, c.Schema, c.Extremes}
+	all := []Status{c.Accuracy, c.Refusals, c.Recordings, c.Schema, c.Extremes}
 	switch {
 	case slices.Contains(all, fail), c.Engines != pass && c.Engines != notCompared:
 		return Failed
@@ -64,6 +65,13 @@ func (r *Report) judgeAccuracy() Status {
 	return pass
 }
 
+func (r *Report) judgeRefusals() Status {
+	if len(r.Refusals) == 0 {
+		return ""
+	}
+	return Status(comparison.JudgeDemands(r.Refusals))
+}
+
 func (r *Report) judgeRecordings() Status {
 	runs := r.recorded()
 	switch {
@@ -90,7 +98,7 @@ func (r *Report) judgeSchema() Status {
 // judgeExtremes accepts that fuel runs out only on inputs that are longer than the recordings. On other inputs,
 // the length does not explain it, and the module may be in an endless loop.
 func (r *Report) judgeExtremes() Status {
-	if len(having(r.Extremes, trapped)) > 0 {
+	if len(having(r.Extremes, trapped, invalidValue)) > 0 {
 		return fail
 	}
 	if len(having(r.Extremes, measured)) == 0 {

@@ -3,6 +3,7 @@ package labtest
 import (
 	"context"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/wav"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -54,6 +56,37 @@ func readContent(path string) (Content, error) {
 	}
 	file, err := userfile.Read(path, meter.MaxRecordingBytes)
 	return contentOf(file), err
+}
+
+// IsWAV reports whether path is a regular file that begins like a WAV file. It does not read from a pipe.
+func IsWAV(path string) bool {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close() //nolint:errcheck // it was only read.
+	head := make([]byte, wav.HeadBytes)
+	_, err = io.ReadFull(f, head)
+	return err == nil && wav.Is(head)
+}
+
+// StatedRate returns the sample rate of a WAV file in millihertz, or 0 for any other file.
+func StatedRate(path string) (uint64, error) {
+	if !IsWAV(path) {
+		return 0, nil
+	}
+	content, err := userfile.Read(path, meter.MaxRecordingBytes)
+	if err != nil {
+		return 0, err
+	}
+	file, err := wav.Parse(content)
+	if err != nil {
+		return 0, fmt.Errorf("%s: %w", path, err)
+	}
+	return uint64(file.RateHz) * 1000, nil
 }
 
 // Found holds the paths of files by their content.

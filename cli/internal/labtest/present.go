@@ -6,6 +6,7 @@ import (
 	_ "embed"
 	"fmt"
 	"html/template"
+	"slices"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/cli/internal/comparison"
@@ -25,7 +26,7 @@ type line struct{ Status, Name, Found string }
 func (r *Result) lines() []line {
 	accuracy := "there were no reference values (--reference)"
 	if r.Comparison != nil {
-		accuracy = r.Comparison.Summary
+		accuracy = r.Comparison.ValueSummary
 	}
 	schema := map[Status]string{
 		pass:         "every result is defined by the schema",
@@ -45,19 +46,37 @@ func (r *Result) lines() []line {
 		fail:        "the compiler and the interpreter gave different results",
 	}
 	c := r.Criteria
-	return []line{
+	lines := []line{
 		{words(c.Accuracy), "accuracy", accuracy},
-		{words(c.Recordings), "recordings", tally(r.recorded())},
+		{words(c.Recordings), "recordings", tally(r.recorded()) + r.remedies(r.recorded())},
 		{words(c.Schema), "schema", schema[c.Schema]},
-		{words(c.Extremes), extremesName, extremes},
+		{words(c.Extremes), extremesName, extremes + r.remedies(r.Extremes)},
 		{words(c.Engines), "engines", engines[c.Engines]},
 	}
+	if c.Refusals != "" {
+		lines = slices.Insert(lines, 1, line{words(c.Refusals), "refusals", r.Comparison.RefusalSummary})
+	}
+	return lines
+}
+
+// remedies returns clauses that explain the invalid values and the lack of fuel among runs.
+func (r *Report) remedies(runs []Run) string {
+	var text string
+	if len(having(runs, invalidValue)) > 0 {
+		text += "; an invalid value is the lowest or highest int64, which a NaN, an infinity or an overflow gives: " +
+			"make the module refuse such an input"
+	}
+	if len(having(runs, outOfFuel)) > 0 {
+		text += fmt.Sprintf("; unless the module is in an endless loop, repeat the test with more fuel, such as "+
+			"--fuel-limit %d", 10*max(r.FuelLimit, extremeFuel))
+	}
+	return text
 }
 
 // tally counts runs by outcome, and names the first run with each kind of failure.
 func tally(runs []Run) string {
 	var parts []string
-	for _, outcome := range []string{measured, refused, trapped, outOfFuel, outsideSchema, tooLarge} {
+	for _, outcome := range []string{measured, refused, invalidValue, trapped, outOfFuel, outsideSchema, tooLarge} {
 		some := having(runs, outcome)
 		if len(some) == 0 {
 			continue
@@ -116,6 +135,8 @@ func (r *Report) Describe(run Run) string {
 	switch run.Outcome {
 	case measured:
 		return quantities(r.Schema.Values, run.Values)
+	case invalidValue:
+		return words(invalidValue) + ": " + quantities(r.Schema.Values, run.Values)
 	case refused:
 		return "refused: " + r.Schema.CodeName(run.Code)
 	}
@@ -139,6 +160,9 @@ func (r *Result) Text() string {
 		fmt.Fprintf(&b, "%-12s  %s: %s\n", l.Status, l.Name, l.Found)
 	}
 	b.WriteByte('\n')
+	if note := r.FuelNote(); note != "" {
+		fmt.Fprintf(&b, "note: %s\n", note)
+	}
 	if limit := r.ProposedFuelLimit(); limit > 0 {
 		fmt.Fprintf(&b, "for the approval: --fuel-limit %d\n", limit)
 	}
@@ -151,12 +175,30 @@ func (r *Result) VerdictLine() string {
 	return strings.ToUpper(headlines[r.Verdict]) + ": " + r.conclusion()
 }
 
-// ProposedFuelLimit returns a fuel limit for the approval, or 0 if the test failed or was inconclusive.
+// ProposedFuelLimit returns a fuel limit for the approval, or 0 if the test failed or was inconclusive. The
+// limit always allows a rerun.
 func (r *Result) ProposedFuelLimit() uint64 {
 	if r.Verdict != Passed && r.Verdict != AccuracyNotTested {
 		return 0
 	}
+	if r.ExceedsFuel(r.sufficientFuel()) {
+		return r.FuelLimit
+	}
+	return r.sufficientFuel()
+}
+
+// sufficientFuel returns the highest use with a margin. At least one run must have completed.
+func (r *Report) sufficientFuel() uint64 {
 	return fit.FuelLimit([]fit.Result{{Fuel: costliest(r.runs()).Fuel}})
+}
+
+// FuelNote explains a proposed fuel limit that is higher than the module needs. Otherwise it returns "".
+func (r *Result) FuelNote() string {
+	if limit := r.ProposedFuelLimit(); limit == 0 || limit == r.sufficientFuel() {
+		return ""
+	}
+	return fmt.Sprintf("A rerun needs an approval with the fuel limit of this test. To approve less, repeat the test "+
+		"with --fuel-limit %d.", r.sufficientFuel())
 }
 
 // An Outline has the criteria of a test by their status, and the statements on fuel.

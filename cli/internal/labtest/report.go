@@ -7,6 +7,7 @@
 //   - A report contains no sentence, clock reading or directory. Only its criterion "engines" depends on the machine.
 //   - A report has no member "campaign", so releases up to 0.4.0 reject it instead of rerunning the speed test.
 //   - The extreme inputs and the criteria belong to the format. Changing them needs a new format.
+//   - A report has the oldest format whose rules give it, and a rerun applies the rules of that format.
 //   - A file that is missing or cannot be read never refutes a report.
 package labtest
 
@@ -27,9 +28,6 @@ import (
 )
 
 const (
-	formatPrefix = "lacre-type-test/"
-	format       = formatPrefix + "1"
-
 	maxReportBytes = 32 << 20
 	maxRecordings  = 10_000
 )
@@ -41,9 +39,10 @@ type Report struct {
 	Criteria Criteria `json:"criteria"`
 	Module   string   `json:"module_sha256"`
 	Setup
-	Accuracy   *Accuracy   `json:"accuracy,omitempty"` // nil without reference values
-	Recordings []Recording `json:"recordings"`
-	Extremes   []Run       `json:"extreme_inputs"`
+	Accuracy   *Accuracy           `json:"accuracy,omitempty"` // nil without reference values
+	Refusals   []comparison.Demand `json:"refusals,omitempty"`
+	Recordings []Recording         `json:"recordings"`
+	Extremes   []Run               `json:"extreme_inputs"`
 }
 
 // Setup holds the conditions of a test.
@@ -51,7 +50,7 @@ type Setup struct {
 	Schema     approval.Schema `json:"schema"`
 	Parameters []int64         `json:"parameters"`
 	FuelLimit  uint64          `json:"fuel_limit"`
-	// RateMillihertz applies to recordings for which the reference table gives no rate.
+	// RateMillihertz applies to recordings for which the reference table gives no rate. It may be 0 for WAV files.
 	RateMillihertz uint64  `json:"rate_millihertz"`
 	Reading        Reading `json:"reading"`
 }
@@ -128,6 +127,7 @@ const (
 	measured      = "measured"
 	refused       = "refused"
 	outsideSchema = "outside_schema"
+	invalidValue  = "invalid_value"
 	trapped       = "trapped"
 	outOfFuel     = "out_of_fuel"
 	tooLarge      = "input_too_large"
@@ -162,7 +162,7 @@ func parse(text []byte) (*Report, error) {
 	switch err := json.Unmarshal(text, &head); {
 	case err != nil || !strings.HasPrefix(head.Format, formatPrefix):
 		return nil, errOtherDocument
-	case head.Format != format:
+	case head.Format != format && head.Format != format2:
 		return nil, fmt.Errorf("its format is %.40q, which needs a newer version of Lacre", head.Format)
 	case len(text) > maxReportBytes:
 		return nil, fmt.Errorf("it has more than %s", userfile.Size(maxReportBytes))
@@ -178,6 +178,8 @@ func parse(text []byte) (*Report, error) {
 		return nil, err
 	case d != nil:
 		return nil, fmt.Errorf("its member %.80q is unknown, missing or malformed", d.path)
+	case r.Format != r.oldestFormat():
+		return nil, fmt.Errorf("its format is %q, but its contents are those of %q", r.Format, r.oldestFormat())
 	case len(r.Parameters) != len(r.Schema.Parameters):
 		return nil, fmt.Errorf("it has %d parameters, but its schema has %d", len(r.Parameters),
 			len(r.Schema.Parameters))

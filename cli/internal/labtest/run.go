@@ -30,6 +30,7 @@ type Test struct {
 	// OnFailure, if set, is called for each input on which the module does not complete.
 	OnFailure func(name string, input []byte, fuelLimit uint64)
 
+	firstRules      bool // apply the rules of the first format, to repeat a report that has it
 	interpreterOnly bool // tests set it to act like a machine without the compiler
 }
 
@@ -65,7 +66,7 @@ func (t *Test) Run(ctx context.Context) (_ *Result, err error) {
 		return nil, err
 	}
 	r := &Result{Subject: b.program.Module().Name + " " + b.program.Module().Version,
-		Report: &Report{Format: format, Module: digest.Plain(t.Module).String(), Setup: t.Setup}}
+		Report: &Report{Module: digest.Plain(t.Module).String(), Setup: t.Setup}}
 	if t.Reference != nil {
 		if err := b.compare(ctx, r); err != nil {
 			return nil, err
@@ -80,6 +81,7 @@ func (t *Test) Run(ctx context.Context) (_ *Result, err error) {
 	r.Criteria.Engines = judgeEngines(b.program.Stats())
 	r.Criteria = r.judge()
 	r.Verdict = r.Criteria.verdict()
+	r.Format = r.oldestFormat()
 	return r, nil
 }
 
@@ -106,7 +108,9 @@ func (b *bench) compare(ctx context.Context, r *Result) error {
 	}
 	recordings := comparison.Bench{Module: b.Module, Schema: &b.Schema, Parameters: b.Parameters,
 		FuelLimit: b.FuelLimit, RateMillihertz: b.RateMillihertz, Files: slices.Collect(maps.Keys(b.paths)),
-		Read: func(name string, rate uint64) ([][]int16, error) { return b.runRecording(ctx, name, rate) }}
+		Read:       func(name string, rate uint64) ([][]int16, error) { return b.runRecording(ctx, name, rate) },
+		StatedRate: func(name string) (uint64, error) { return StatedRate(b.paths[name]) },
+		ValuesOnly: b.firstRules}
 	c, err := comparison.Recordings(ctx, table, recordings, comparison.Options{Permissible: m.Permissible,
 		Uncertainty: m.Uncertainty, Value: m.Value, Instrument: m.Instrument, Column: m.Column, KeyColumn: m.KeyColumn,
 		UncertaintyColumn: m.UncertaintyColumn, Unit: m.Unit, DecimalMark: m.DecimalMark})
@@ -114,6 +118,7 @@ func (b *bench) compare(ctx context.Context, r *Result) error {
 		return err
 	}
 	r.Comparison = c
+	r.Refusals = c.Refusals
 	r.Accuracy = &Accuracy{Table: b.Reference.Name, Content: contentOf(file), Method: m, Value: c.Value, Unit: c.Unit,
 		Points: c.Points, NotJudged: []Omission{}}
 	for _, o := range c.Omissions[:c.Counts.NotJudged] {
@@ -136,8 +141,14 @@ func (b *bench) finishRecordings(ctx context.Context) ([]Recording, error) {
 	return list, nil
 }
 
-// runRecording runs the module on a recording, stores the result, and returns the samples.
-func (b *bench) runRecording(ctx context.Context, name string, rateMillihertz uint64) ([][]int16, error) {
+// runRecording runs the module on a recording, stores the result, and returns the samples. If rateMillihertz is 0,
+// the file must state the rate.
+func (b *bench) runRecording(ctx context.Context, name string, rateMillihertz uint64) (_ [][]int16, err error) {
+	if rateMillihertz == 0 {
+		if rateMillihertz, err = StatedRate(b.paths[name]); err != nil {
+			return nil, err
+		}
+	}
 	if rateMillihertz == 0 {
 		return nil, &comparison.OptionError{Reason: fmt.Sprintf("the sample rate of %q is missing: give --rate", name)}
 	}
@@ -177,7 +188,7 @@ func (b *bench) measure(ctx context.Context, name string, s signal, fuelLimit ui
 	if err != nil {
 		return Run{}, fmt.Errorf("%s: %w", name, err)
 	}
-	result, err := b.program.Run(input, fuelLimit)
+	result, err := b.program.RunContext(ctx, input, fuelLimit)
 	if err != nil {
 		return Run{}, fmt.Errorf("%s: %w", name, err)
 	}
@@ -198,6 +209,8 @@ func (b *bench) measure(ctx context.Context, name string, s signal, fuelLimit ui
 		run.Outcome = outsideSchema
 	case result.Refused():
 		run.Outcome = refused
+	case hasInvalidValue(run) && !b.firstRules:
+		run.Outcome = invalidValue
 	default:
 		run.Outcome = measured
 	}

@@ -25,7 +25,7 @@ func NewMeterSend(a *base.App) *cobra.Command {
 	var dryRun, yes bool
 	c := a.Reading(&cobra.Command{
 		Use:   "send METER --recording FILE --rate HZ",
-		Short: "Sign recordings from CSV files, send them, and wait for the receipts",
+		Short: "Sign recordings from files, send them, and wait for the receipts",
 		Long: `Signs recordings with the meter's key, sends them to a gateway, and prints each
 result. A recording is a text file with one column per channel or, for an
 interval meter, a table of intervals. The exit code is 0 even if the module
@@ -165,6 +165,7 @@ type sendPlan struct {
 // planSending reads the raw vectors that a meter is to sign.
 func (m *MeterFlags) planSending(a *base.App, r *base.RecordingFlags, to *meter.Registration) (*sendPlan, error) {
 	r.ScaledFor(to) // sets the rate of an interval meter
+	r.ExpectRate(to.SampleRateMillihertz)
 	rate := r.Options.RateHz
 	if !(rate > 0) {
 		return nil, base.Usage(giveRecording)

@@ -203,6 +203,9 @@ func compare(s *submission) (string, error) {
 	for _, p := range report.Points {
 		v.add(string(p.Verdict), "", p.Measurement, p.Reference, p.Measured, p.Error, p.Uncertainty, p.Permissible)
 	}
+	for _, d := range report.Refusals {
+		v.add(string(d.Verdict), "", d.Measurement, d.Refusal, d.Result, "", "", "")
+	}
 	for _, o := range report.Omissions {
 		v.add(o.Kind, o.Cause, cmp.Or(o.Measurement, o.Key), o.Reference, "", "", "", "")
 	}

@@ -2,13 +2,16 @@ package office
 
 import (
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/cli/internal/comparison"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/labtest"
 	"github.com/lacre-metrology/lacre/cli/internal/starter"
@@ -129,6 +132,29 @@ func TestFindingsOnATypeTestAreInPortuguese(t *testing.T) {
 					t.Errorf("in English: %s", text)
 				}
 			}
+		}
+	}
+}
+
+func TestFindingsOnRefusalsValuesAndRerunsAreInPortuguese(t *testing.T) {
+	run := labtest.Run{Name: "a.csv", Outcome: "measured", Values: []int64{math.MinInt64}}
+	report := labtest.Report{Format: "lacre-type-test/2", Verdict: labtest.Passed, Module: digest.Zero.String(),
+		Criteria: labtest.Criteria{Accuracy: "pass", Refusals: "pass", Recordings: "pass", Schema: "pass",
+			Extremes: "pass", Engines: "not_compared"},
+		Setup:      labtest.Setup{FuelLimit: 1e9},
+		Accuracy:   &labtest.Accuracy{Points: []comparison.Point{{Verdict: comparison.Pass}}},
+		Refusals:   []comparison.Demand{{Verdict: comparison.Pass}},
+		Recordings: []labtest.Recording{{Run: run}}, Extremes: []labtest.Run{run}}
+	file, err := report.JSON()
+	check(t, err)
+
+	checked := drafting.CheckTestReport(file, &approval.Approval{FuelLimit: 1000})
+	if len(checked.Objections) != 2 || !strings.Contains(checked.Findings[0], "every demanded refusal") {
+		t.Errorf("got %q", checked)
+	}
+	for _, text := range slices.Concat(checked.Findings, checked.Objections) {
+		if languages()[1].translate("type test of pump 1.0.0: " + text).English {
+			t.Errorf("in English: %s", text)
 		}
 	}
 }
