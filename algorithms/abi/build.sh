@@ -12,7 +12,7 @@ tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
 # Strength reduction is off: it hides from the compiler of the sandbox that neighbouring loads share one address.
 clang-19 --target=wasm32 -mcpu=mvp -std=c11 -O2 -mllvm -disable-lsr -ffreestanding -fno-builtin -nostdlib \
-  -Wall -Wextra -Werror -I "$here" -c "$1" -o "$tmp/module.o"
+  -Wall -Wextra -Werror -DLACRE_MACROS -I "$here" -c "$1" -o "$tmp/module.o"
 # --stack-first puts stack and data below the input, which so lies last.
 wasm-ld-19 --no-entry --stack-first -z stack-size="${STACK_BYTES:-4096}" --no-growable-memory --strip-all \
   --compress-relocations "$tmp/module.o" -o "$tmp/module.wasm"

@@ -1,4 +1,4 @@
-// What every module in C begins with: where its input and output lie, and whole-number helpers.
+// What every module in C begins with: where its input and output lie, and helper functions.
 // The section "Modules" of docs/formats.md defines the bytes; build.sh beside this file compiles a module.
 //
 // Define before including it:
@@ -15,30 +15,49 @@ typedef long long i64;    // a whole number of 64 bits
 
 enum { VALID = 0, MALFORMED_INPUT = 1 }; // codes that every module has; its own go on from 2
 
-static struct { // the input lies last in memory
+static struct lacre_layout { // the profile requires the output below the input
   struct {
     u32 code;
     u32 values;
     i64 value[VALUES]; // in the order of the schema
   } out;
-  struct {
+  struct lacre_input {
     u32 version; // 1
     u32 header;  // bytes before the first sample
     u32 channels;
     u32 samples; // in each channel
     i64 rate;    // samples in 1,000 s: mHz
     u32 parameters;
-    u32 reserved;              // 0
+    u32 reserved; // 0
+#ifdef LACRE_MACROS
     i64 parameter[PARAMETERS]; // in the order of the schema, from the meter's registration
-    short sample[SAMPLES];     // channel after channel
+#else
+    i64 lacre_parameter[PARAMETERS]; // use `parameter`: the compiler does not know that the two overlap
+#endif
+    short sample[SAMPLES]; // channel after channel
   } in;
-} io __attribute__((aligned(16)));
+} lacre_memory __attribute__((aligned(16)));
 
+#ifdef LACRE_MACROS // the original form, in which a source keeps its bytes; the built-in modules use it
+#define io lacre_memory
 #define input io.in
 #define parameter io.in.parameter
 #define value io.out.value
+#else // the same objects under ordinary names, which a local variable or a field may have too
+#define LACRE_NAME(name) name __asm__("lacre." #name) __attribute__((visibility("hidden"), aligned(8)))
+#define LACRE_PLACE(name, at) __asm__(".set lacre." #name ",%0\n.size lacre." #name ",%1" ::"i"(&at), "i"(sizeof at))
+extern __typeof__(lacre_memory.in) LACRE_NAME(input);
+extern __typeof__(input.lacre_parameter) LACRE_NAME(parameter);
+extern __typeof__(lacre_memory.out.value) LACRE_NAME(value);
+void lacre_place_names(void) { // never called: it only gives the assembler the addresses
+  LACRE_PLACE(input, lacre_memory.in);
+  LACRE_PLACE(parameter, lacre_memory.in.lacre_parameter);
+  LACRE_PLACE(value, lacre_memory.out.value);
+}
+#endif
 
 static i32 run(void);
+static i32 lacre_refusal; // set by lacre_round
 
 static inline i32 well_formed(u32 length) {
   u32 header = (u32)((char *)input.sample - (char *)&input);
@@ -51,14 +70,20 @@ static inline i32 well_formed(u32 length) {
 EXPORT(abi_version)(void) { return 1; }
 EXPORT(input_ptr)(void) { return (i32)&input; }
 EXPORT(input_cap)(void) { return sizeof input; }
-EXPORT(output_ptr)(void) { return (i32)&io.out; }
-EXPORT(output_cap)(void) { return sizeof io.out; }
+EXPORT(output_ptr)(void) { return (i32)&lacre_memory.out; }
+EXPORT(output_cap)(void) { return sizeof lacre_memory.out; }
 EXPORT(measure)(u32 length) {
+#ifdef LACRE_CONSTRUCTORS // defined by the build script if the module has any
+  void lacre_construct(void) __asm__("__wasm_call_ctors");
+  lacre_construct();
+#endif
   for (i32 i = 0; i < VALUES; i++)
     value[i] = 0;
-  io.out.values = VALUES;
-  io.out.code = well_formed(length) ? run() : MALFORMED_INPUT;
-  return sizeof io.out;
+  lacre_memory.out.values = VALUES;
+  lacre_memory.out.code = well_formed(length) ? run() : MALFORMED_INPUT;
+  if (lacre_refusal)
+    lacre_memory.out.code = lacre_refusal;
+  return sizeof lacre_memory.out;
 }
 __asm__(".section .custom_section.lacre.module,\"\",@\n.ascii \"" MODULE "\"\n");
 
@@ -78,4 +103,15 @@ static inline i64 square_root(i64 a) { // rounded down: the largest root with ro
     }
   }
   return root;
+}
+
+// Converts x to the nearest whole number, with halves away from zero. If x is NaN, infinite or not strictly between
+// -2^63 and 2^63, the measurement ends with the code `refusal`, whatever run returns.
+static inline i64 lacre_round(double x, i32 refusal) {
+  if (x > -0x1p63 && x < 0x1p63) {
+    double fraction = x - (i64)x; // exact
+    return (i64)x + (fraction >= 0.5) - (fraction <= -0.5);
+  }
+  lacre_refusal = refusal == VALID ? MALFORMED_INPUT : refusal;
+  return 0;
 }
