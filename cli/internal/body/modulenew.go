@@ -19,6 +19,10 @@ schema, a build script, a recording with its reference value, and a README with
 the next steps. The folder must not exist. Building needs a POSIX shell, and
 clang and lld 13 or later.
 
+To build an existing algorithm, call it from a copy of that source, and run
+"sh build.sh entry.c algorithm.c". It may use floating point. If it includes
+math.h, stdlib.h or another header of the C library, it needs wasi-libc.
+
 NAME is also the module's name. It begins with a letter, and has at most 46 of
 the characters a-z, 0-9 and -.`,
 		Example: `  lacre module new heat-meter`,

@@ -98,7 +98,7 @@ func TestFindingsOnATypeTestAreInPortuguese(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "pump")
 	at := func(name string) string { return filepath.Join(dir, name) }
 	check(t, starter.Write(dir, "pump"))
-	check(t, exec.Command("env", "CC=clang-19", "sh", at("build.sh")).Run())
+	check(t, exec.Command("sh", "../../../algorithms/abi/build.sh", at("pump.c"), at("pump.wasm")).Run())
 	schema, err := typeapproval.ReadSchema(at("schema.json"))
 	check(t, err)
 	test := labtest.Test{Module: []byte(read(t, at("pump.wasm"))),

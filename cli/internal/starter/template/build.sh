@@ -1,8 +1,15 @@
 #!/bin/sh
-# Compiles SOURCE.c to SOURCE.wasm, a module of profile lacre/1: sh build.sh [SOURCE.c]
+# Builds a module of profile lacre/1, and names it after the first source: sh build.sh [ENTRY.c [SOURCE.c...]]
+# A source may also be a .cpp file, in C++ without exceptions or run-time type information.
 #
-# CC and WASM_LD select the compiler and the linker, and STACK_BYTES the size of the stack (default 4096).
-# A module is identified by its SHA-256, which depends on both programs. Keep their versions with the source.
+#   CFLAGS        more options for the compiler, such as -I and -D, quoted as in a shell
+#   STACK_BYTES   the size of the stack (default 65536)
+#   WASI_SYSROOT  the folder with wasi-libc's include and lib (default /usr)
+#   CC, WASM_LD   the compiler and the linker
+#   LACRE         the program lacre
+#
+# A module is identified by its SHA-256, which depends on these settings and on the versions of the programs and of
+# the libraries that it uses. Keep them with the source.
 set -eu
 
 fail() {
@@ -11,32 +18,38 @@ fail() {
 }
 
 here=$(dirname "$0")
-source=${1:-$here/@NAME@.c}
-if [ $# -gt 1 ] || [ "$source" = "${source%.c}" ]; then
-  fail "usage: sh build.sh [SOURCE.c]"
-fi
-[ -f "$source" ] || fail "$source does not exist"
-output=${source%.c}.wasm
+[ $# -gt 0 ] || set -- "$here/@NAME@.c"
+stem=${1%.*}
+with_cpp=
+for source; do
+  case $source in
+  [!-]*.c) ;;
+  [!-]*.cpp) with_cpp=yes ;;
+  *) fail "$source is not a source file." "usage: sh build.sh [ENTRY.c [SOURCE.c...]]" ;;
+  esac
+  rm -f "$stem.wasm" "$stem.names.json" # before any failure, so that none leaves an old module
+  [ -f "$source" ] || fail "$source does not exist"
+done
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
 
 installed() { command -v "$1" >/dev/null; }
 
-# try_compiler PROGRAM sets cc and ld. If they cannot build a module, it fails and sets problem.
+# try_compiler PROGRAM sets cc, major and ld. If they cannot build a module, it fails and sets problem.
 try_compiler() {
   cc=$1
   installed "$cc" || return 1
-  if ! "$cc" --target=wasm32 -x c -c - -o "$tmp/empty.o" </dev/null 2>/dev/null; then
+  if ! "$cc" --target=wasm32 -x c -c - -o "$tmp/empty" </dev/null 2>/dev/null; then
     problem="$cc cannot compile for WebAssembly: it is not clang, or it lacks the wasm32 target."
     return 1
   fi
+  major=$("$cc" -dumpversion)
+  major=${major%%.*}
   if [ -n "${WASM_LD:-}" ]; then
     ld=$WASM_LD
     installed "$ld" || fail "WASM_LD is $ld, but there is no such program."
     return 0
   fi
-  major=$("$cc" -dumpversion)
-  major=${major%%.*}
   for ld in "wasm-ld-$major" "$("$cc" -print-prog-name=wasm-ld)"; do
     if installed "$ld"; then return 0; fi
   done
@@ -61,10 +74,64 @@ find_compiler() {
   return 1
 }
 
-# --stack-first puts the stack and the data below the input, as the profile requires.
-link_module() {
-  "$ld" --no-entry --stack-first -z stack-size="${STACK_BYTES:-4096}" --strip-all --compress-relocations "$@" \
-    "$tmp/module.o" -o "$tmp/module.wasm"
+# find_libc sets libc, libc_target and libc_headers, or fails.
+find_libc() {
+  sysroot=${WASI_SYSROOT:-/usr}
+  for libc_target in wasm32-wasip1 wasm32-wasi; do
+    libc=$sysroot/lib/$libc_target/libc.a
+    libc_headers=$sysroot/include/$libc_target
+    [ -d "$libc_headers" ] || libc_headers=$sysroot/include
+    if [ -f "$libc" ]; then return 0; fi
+  done
+  return 1
+}
+
+# compile SOURCE OPTION... compiles one file. -mcpu=mvp excludes the extensions of WebAssembly. Without strength
+# reduction, loops run faster in the sandbox. The bytes must not depend on the folder, on the time, or on this
+# machine's mathematical library, which the compiler would use for built-in functions.
+compile() {
+  case $1 in
+  *.c) set -- -std=gnu11 -c "$@" ;;
+  *) set -- -std=gnu++17 -fno-exceptions -fno-rtti ${with_libc:+-isystem "$libc_headers/c++/v1"} -c "$@" ;;
+  esac
+  if [ -n "$with_libc" ]; then
+    set -- "$@" --target="$libc_target" -idirafter "$libc_headers"
+  else
+    set -- "$@" --target=wasm32 -ffreestanding
+  fi
+  eval "set -- \"\$@\" ${CFLAGS:-}"
+  "$cc" -mcpu=mvp -O2 -mllvm -disable-lsr -fno-builtin -nostdlibinc -Wall -Wextra -I "$here" \
+    -Wno-builtin-macro-redefined -D__FILE__=__FILE_NAME__ -D__BASE_FILE__=__FILE_NAME__ \
+    -D__DATE__='"Jan  1 1970"' -D__TIME__='"00:00:00"' -D__TIMESTAMP__='"Thu Jan  1 00:00:00 1970"' \
+    ${with_constructors:+-DLACRE_CONSTRUCTORS} "$@" -fno-fast-math -ffp-contract=off
+}
+
+# link_objects writes linked.wasm. --stack-first puts the stack and the data below the input, as the profile requires.
+link_objects() {
+  set -- "$tmp"/*.o
+  if [ -n "$with_libc" ]; then
+    if [ -n "$with_cpp" ]; then set -- "$@" "${libc%.a}++.a" "${libc%.a}++abi.a"; fi
+    set -- "$@" "$libc"
+    builtins=$("$cc" --target="$libc_target" -print-libgcc-file-name)
+    if [ -f "$builtins" ]; then set -- "$@" "$builtins"; fi
+  fi
+  "$ld" --no-entry --stack-first -z stack-size="${STACK_BYTES:-65536}" --fatal-warnings "$@" -o "$tmp/linked.wasm"
+}
+
+# build SOURCE... compiles the sources and links them in the given order. lacre.h defines input, parameter and value
+# as macros, unless the source needs those names for something else.
+build() {
+  number=1000
+  for source; do
+    number=$((number + 1))
+    object=$tmp/$number-${source##*/}.o
+    if compile "$source" -o "$object" -DLACRE_MACROS 2>"$tmp/warnings"; then
+      cat "$tmp/warnings" >&2
+    else
+      compile "$source" -o "$object" || return 1
+    fi
+  done
+  link_objects
 }
 
 find_compiler || fail "$problem" \
@@ -73,16 +140,39 @@ find_compiler || fail "$problem" \
   "  Fedora          dnf install clang lld" \
   "  macOS           brew install llvm lld; export CC=\"\$(brew --prefix llvm)/bin/clang\""
 
-# -mcpu=mvp excludes the extensions of WebAssembly. Without strength reduction, loops run faster in the sandbox.
-"$cc" --target=wasm32 -mcpu=mvp -std=c11 -O2 -mllvm -disable-lsr -ffreestanding -fno-builtin -nostdlib \
-  -Wall -Wextra -I "$here" -c "$source" -o "$tmp/module.o"
-link_module || fail "A module has no library. If memset or memcpy is undefined, fill or copy the array in a loop."
+lacre=${LACRE:-lacre}
+installed "$lacre" || fail "$lacre was not found. Put the program lacre on the PATH, or give its path in LACRE."
 
-# The memory must not be able to grow. Older linkers have no flag for that, so find the smallest maximum that fits.
-pages=1
-until link_module --max-memory=$((pages * 65536)) 2>/dev/null; do
-  pages=$((pages + 1))
-  [ "$pages" -le 64 ] || fail "The module needs more than 4 MiB of memory. Reduce SAMPLES or its arrays."
-done
-cat "$tmp/module.wasm" >"$output"
-echo "built $output with $("$cc" --version | head -n 1) and $("$ld" --version)"
+# wasi-libc is used only if the sources do not build without it, so that installing it changes no module.
+with_libc=
+with_constructors=
+if build "$@" 2>"$tmp/log"; then
+  cat "$tmp/log" >&2
+elif find_libc; then
+  with_libc=yes
+  cat >"$tmp/traps.c" <<'END'
+// The libraries' versions of these functions print a message, which a module cannot do.
+#define TRAP(name, ...) __attribute__((weak)) void name(__VA_ARGS__) { __builtin_trap(); }
+#pragma clang diagnostic ignored "-Wunused-parameter"
+TRAP(__assert_fail, const char *test, const char *file, int line, const char *function)
+TRAP(abort_message, const char *format, ...)
+TRAP(_ZNSt3__222__libcpp_verbose_abortEPKcz, const char *format, ...)
+END
+  set -- "$@" "$tmp/traps.c"
+  build "$@" || fail "The build failed. Give all source files as arguments, and their include folders in CFLAGS." \
+    "On Debian, __multi3 and its like are in libclang-rt-$major-dev-wasm32, and C++ needs libc++-$major-dev-wasm32."
+else
+  cat "$tmp/log" >&2
+  fail "The build failed. If it lacks a standard header or function, it needs wasi-libc, which is not in $sysroot:" \
+    "  Debian, Ubuntu  apt-get install wasi-libc libclang-rt-$major-dev-wasm32" \
+    "  other systems   install wasi-libc or the WASI SDK, and set WASI_SYSROOT to its sysroot"
+fi
+
+# If there are constructors, the linker wraps every export, which the profile forbids. Let measure call them instead.
+if grep -q '\.command_export' "$tmp/linked.wasm"; then
+  with_constructors=yes
+  build "$@"
+fi
+
+"$lacre" module lower "$tmp/linked.wasm" --out "$stem.wasm"
+echo "built $stem.wasm with $("$cc" --version | head -n 1) and $("$ld" --version)"
