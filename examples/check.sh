@@ -98,6 +98,7 @@ needs=$(nm -u lacre_line.o lacre_meter.o sha256.o |
 rs=$src/examples/scale-rs
 follow "$rs/README.md"
 [ "$(grep -c ' 11999\.998 ± ' commands.out)" -eq 4 ] || { echo "want 11999.998 kg from each" >&2; exit 1; }
+grep 'temperature *52\.397 °C' commands.out
 lacre bundle get scale 1 --module scale.wasm --out scale.bundle
 /usr/bin/python3 -B "$src/examples/verify-py/verify.py" scale.bundle --trust .lacre/dev/trust | grep '^verified *re-execution'
 refuses() { # refuses CODE SED-SCRIPT
@@ -109,7 +110,12 @@ refuses MOVING '$s/.*/0,0/'
 refuses OVERLOAD '$s/.*/8388607,0/'
 refuses MALFORMED_INPUT '4,$d'
 
-# Its build does not depend on the directory, and gives the documented digest with the documented compiler.
+# The thermometer refuses a NaN.
+printf 'divider\n-5\n-5\n' >negative.csv
+{ lacre module run thermometer.wasm --schema "$rs/thermometer.json" --recording negative.csv --rate 10 --scale 1 \
+  --parameter "b_parameter=3950 K" || true; } | grep '^negative.csv: .*SENSOR_FAULT'
+
+# The scale's build does not depend on the directory, and gives the documented digest with the documented compiler.
 cp "$rs"/*.rs .
 digest=$("$rs/build.sh" scale.rs again.wasm)
 cmp scale.wasm again.wasm

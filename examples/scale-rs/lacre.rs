@@ -43,6 +43,18 @@ impl Input {
     }
 }
 
+/// Converts `x` to the nearest integer, with halves away from zero. Returns the code `refusal` if `x` is NaN, infinite
+/// or not strictly between -2^63 and 2^63. `as` would turn those into numbers.
+#[allow(dead_code)] // a module without floating point does not call it
+pub fn round(x: f64, refusal: u32) -> Result<i64, u32> {
+    const LIMIT: f64 = (1u64 << 63) as f64;
+    if x > -LIMIT && x < LIMIT {
+        let fraction = x - x as i64 as f64; // exact
+        return Ok(x as i64 + i64::from(fraction >= 0.5) - i64::from(fraction <= -0.5));
+    }
+    Err(refusal.max(MALFORMED_INPUT)) // the code 0 would mean a valid result
+}
+
 #[repr(C)]
 struct Output {
     code: u32,
