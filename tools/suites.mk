@@ -65,7 +65,7 @@ interop-py: ## test the Python verifier and meter
 		examples/meter-py/retries.py examples/meter-py/test_retries.py
 
 .PHONY: browser
-needs.browser := chromium firefox-esr openssl
+needs.browser := chromium firefox-esr openssl clang-19 lld-19 wasi-libc libclang-rt-19-dev-wasm32
 browser: build ## test the web site in real browsers
 	cd interop/browser && GOWORK=off go test -vet=off -count=1 -timeout 40m $(TESTFLAGS) ./... \
 		$(addprefix -shots ,$(abspath $(SHOTS)))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -164,4 +165,77 @@ func (s stage) awaitForbidden(address string) {
 		<-time.After(100 * time.Millisecond)
 	}
 	s.Fatal("the site still serves the withheld module")
+}
+
+// An algorithm is a manufacturer's code in floating point, in cli/internal/lower/testdata.
+type algorithm struct {
+	folder, source, module string
+	capacity               int // samples in each channel; a small one shortens the type test
+	channels, rate         string
+	parameters             []string
+	recordings             []string
+	permissible            string
+	want                   string // the beginning of the first recording's value
+}
+
+// buildAlgorithm builds a in the folder of `lacre module new`, and returns that folder.
+func (s stage) buildAlgorithm(a algorithm) string {
+	const build = `"$LACRE" module new "$1" && cd "$1" && cp "$SOURCES/$1"/* . && sh build.sh entry.c "$2"`
+	program, err := filepath.Abs(filepath.Join(browser.Bin, "lacre"))
+	s.must(err)
+	sources, err := filepath.Abs("../../cli/internal/lower/testdata")
+	s.must(err)
+
+	shell := exec.CommandContext(s.Context(), "sh", "-c", build, "sh", a.folder, a.source)
+	shell.Dir = s.dir
+	shell.Env = append(os.Environ(), "LACRE="+program, "SOURCES="+sources)
+	shell.Env = append(shell.Env, fmt.Sprint("CFLAGS=-DCAPACITY=", a.capacity))
+	if output, err := shell.CombinedOutput(); err != nil {
+		s.Fatalf("building %s: %v\n%s", a.folder, err, output)
+	}
+	return s.file(a.folder)
+}
+
+// measureWith takes a through the type test and the approval, and sends its first recording from a new meter.
+func (s stage) measureWith(a algorithm, meter string) {
+	dir := s.buildAlgorithm(a)
+	at := func(name string) string { return filepath.Join(dir, name) }
+	recording := []string{"--recording", at(a.recordings[0]), "--rate", a.rate, "--scale", "1"}
+	trial := slices.Concat(recording, a.parameters)
+	trial = append(trial, "--schema", at("schema.json"), "--fuel-limit", "2000000000")
+
+	test := []string{"module", "test", at("entry.wasm"), "--reference", at("reference.csv"),
+		"--permissible", a.permissible, "--uncertainty", "0.0000001%", "--out", at("report.json")}
+	for _, name := range a.recordings[1:] {
+		test = append(test, at(name))
+	}
+	if output := browser.Lacre(s, append(test, trial...)...); !strings.Contains(output, "\nPASS") {
+		s.Fatalf("the type test did not pass:\n%s", output)
+	}
+
+	draft := []string{"approval", "draft", "--module", at("entry.wasm"), "--test-report", at("report.json")}
+	s.state([]string{"example-manufacturer"}, append(draft, trial...)...)
+	s.lacre("module", "install", at("entry.wasm"))
+	s.register(meter, append(a.parameters, "--module", a.module, "--rate", a.rate, "--channels", a.channels)...)
+	s.lacre(append([]string{"meter", "send", meter}, recording...)...)
+}
+
+func TestCheckRecomputesLoweredModules(t *testing.T) {
+	for _, a := range []algorithm{{
+		folder: "radar", source: "doppler.c", module: "doppler 1.0.0", capacity: 16384, channels: "1", rate: "44100",
+		parameters: []string{"--parameter=carrier=24125 MHz", "--parameter=angle=0 °", "--parameter=min_snr=13 dB"},
+		recordings: []string{"car80.wav"}, permissible: "0.001 km/h", want: "80.0",
+	}, {
+		folder: "gas", source: "gas.c", module: "gas 1.0.0", capacity: 900, channels: "3", rate: "1",
+		parameters: []string{"--parameter=pulse_volume=0.01 m³", "--parameter=relative_density=0.6"},
+		recordings: []string{"bar4.wav", "bar60.wav"}, permissible: "0.0001 m³", want: "731.4",
+	}} {
+		t.Run(a.folder, func(t *testing.T) {
+			meter := "lowered-" + a.folder
+			stage{t, browser.Network(t), t.TempDir()}.measureWith(a, meter)
+			s, page := openOnPhone(t) // only now, because a page's time is limited
+			upload(page, s.get("bundle", meter, "1"))
+			has(t, page, unchallenged, recomputed, a.want)
+		})
+	}
 }
