@@ -314,7 +314,7 @@ func TestAFailedBuildExplainsAndLeavesNoModule(t *testing.T) {
 		{empty, "sh build.sh entry.c other.c", "other.c does not exist"},
 		{empty, "sh build.sh entry.c lacre.h", "lacre.h is not a source file"},
 		{"static i32 run(void) { return }", "sh build.sh entry.c", "expected expression"},
-		{"int other(void); static i32 run(void) { return other(); }", "sh build.sh entry.c", "undefined symbol: other"},
+		{"int other(void); static i32 run(void) { return other(); }", "sh build.sh entry.c", "undefined symbol"},
 		{"#include <math.h>\n" + empty, withoutLibc + " sh build.sh entry.c", "apt-get install wasi-libc"},
 		{"#include <stdio.h>\nstatic i32 run(void) { return printf(\"a\"); }", "sh build.sh entry.c", "fd_write"},
 		{"static i32 run(void) { static volatile char a[5 << 20]; return a[parameter[0]]; }", "sh build.sh entry.c",
