@@ -45,7 +45,7 @@ func lowerModule(a *base.App, file, out string) error {
 	}
 	lowered, err := lower.Module(compiled)
 	if err != nil {
-		return &base.ExitError{Code: base.ExitRefuted, Err: fmt.Errorf("cannot lower %s: %w", file, err)}
+		return &base.ExitError{Code: base.ExitRefuted, Err: fmt.Errorf("cannot lower the module: %w", err)}
 	}
 
 	names, err := funcnames.Encode(lowered.Binary, lowered.Names)

@@ -16,7 +16,7 @@ func TestHelpIsComplete(t *testing.T) {
 	writing := map[string]bool{ // what they print is a file, or a run's story
 		"lacre meter status": true, "lacre meter parameters": true, "lacre meter rollover": true,
 		"lacre demo": true, "lacre exit-codes": true, "lacre module export": true, "lacre module get": true,
-		"lacre module new":     true,
+		"lacre module new": true, "lacre module lower": true,
 		"lacre approval draft": true, "lacre approval status": true, "lacre statement sign": true,
 		"lacre table draft": true, "lacre config example": true, "lacre ports": true,
 		"lacre bench table": true, "lacre approval export": true, "lacre man": true,

@@ -67,11 +67,15 @@ func constant(t byte, value float64) []byte {
 		return binary.LittleEndian.AppendUint32([]byte{0x43}, math.Float32bits(float32(value)))
 	case w.F64:
 		return binary.LittleEndian.AppendUint64([]byte{0x44}, math.Float64bits(value))
-	case w.I32:
-		return w.I32Const(int32(int64(value)))
-	default:
-		return w.I64Const(int64(value))
 	}
+	integer := int64(math.Float64bits(value)) // Go leaves the conversion undefined outside the range
+	if math.Abs(value) < 1<<63 {
+		integer = int64(value)
+	}
+	if t == w.I32 {
+		return w.I32Const(int32(integer))
+	}
+	return w.I64Const(integer)
 }
 
 var boundaries = []float64{0, math.Copysign(0, -1), 0.5, -0.5, 1, -1, 1.5, 2.5, -2.7, 200, 40000, 0x1p31, -0x1p31 - 1,
@@ -169,7 +173,7 @@ func (g *generator) constant(t byte) []byte {
 	if t != w.I32 && t != w.I64 && g.IntN(8) == 0 {
 		return constant(t, boundaries[g.IntN(len(boundaries))])
 	}
-	return constant(t, g.NormFloat64()*math.Pow(10, float64(g.IntN(8)-2)))
+	return constant(t, math.Ldexp(float64(g.Int64()-1<<62), g.IntN(28)-70))
 }
 
 func (g *generator) address() []byte { return w.I32Const(g.Int32N(dataBytes)) }

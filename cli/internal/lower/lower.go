@@ -56,11 +56,7 @@ func Module(compiled []byte) (*Lowered, error) {
 		return nil, err
 	}
 
-	lowered := &Lowered{Binary: encode(m)}
-	for _, f := range m.functions {
-		lowered.Names = append(lowered.Names, f.name)
-	}
-	return lowered, nil
+	return &Lowered{Binary: encode(m), Names: m.names()}, nil
 }
 
 // checkProfile explains the first rule of the profile that m violates, which is usually one of its limits.
@@ -68,9 +64,11 @@ func checkProfile(m *module) error {
 	binary := encode(m)
 	_, err := profile.Check(binary)
 	if broken, found := errors.AsType[*profile.Error](err); found {
-		return fmt.Errorf("the result violates %w\n%s", err, diagnose.Violation(binary, broken))
+		if f, inCode := diagnose.Place(binary, broken, m.names()); inCode {
+			err = fmt.Errorf("in %s: %w", f, err)
+		}
 	}
-	return err
+	return diagnose.WithViolation(binary, err)
 }
 
 var abiExports = []string{

@@ -2,6 +2,8 @@ package lower
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"math"
@@ -164,6 +166,19 @@ func TestLoweringIsRepeatable(t *testing.T) {
 	}
 }
 
+// An inspector repeats a build with any later release that gives the same bytes. If this digest must change, say so in
+// the changelog and in docs/reference/lowering.md.
+func TestTheBytesDoNotChangeUnnoticed(t *testing.T) {
+	const want = "7c22fd6d4f249b23ba21d0de411987ba035580fc02c75f35328b443d09c3587a"
+	all := sha256.New()
+	for index := range uint64(20) {
+		all.Write(mustLower(t, generate(1, index)).Binary)
+	}
+	if got := hex.EncodeToString(all.Sum(nil)); got != want {
+		t.Errorf("the lowered modules have the digest %s, want %s", got, want)
+	}
+}
+
 // named appends a name section to a module. The first name is that of measure.
 func named(module []byte, names ...string) []byte {
 	entries := w.U(uint64(len(names)))
@@ -234,11 +249,10 @@ func TestRefusalsNameTheirCause(t *testing.T) {
 }
 
 func TestTheResultMustSatisfyTheProfile(t *testing.T) {
-	m := w.Minimal()
-	m.MemoryMin = profile.MaxMemoryPages + 1
-	m.MemoryMax = m.MemoryMin
-	if _, err := Module(m.Encode()); !errors.Is(err, profile.ReasonMemory) {
-		t.Errorf("got %v, want %v", err, profile.ReasonMemory)
+	m := w.WithMeasure(bytes.Repeat([]byte{w.F64}, profile.MaxLocals), w.I32Const(0), w.End)
+	_, err := Module(named(m.Encode(), "solve"))
+	if !errors.Is(err, profile.ReasonLocals) || !strings.Contains(err.Error(), `in "solve"`) {
+		t.Errorf("got %v, want %v with the function's name", err, profile.ReasonLocals)
 	}
 }
 

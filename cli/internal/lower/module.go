@@ -19,6 +19,15 @@ type module struct {
 	identity  []byte // content of the custom section lacre.module, or nil
 }
 
+// names returns the names of the functions, in order.
+func (m *module) names() []string {
+	names := make([]string, len(m.functions))
+	for i, f := range m.functions {
+		names[i] = f.name
+	}
+	return names
+}
+
 type function struct {
 	name      string // empty if the module has no names
 	position  int    // index in the module that it was read from
