@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
@@ -36,7 +35,7 @@ const (
 // it returns the existing index. The index is as reported by replicas, and can be proven from the log.
 func (s *Server) SubmitStatement(ctx context.Context,
 	request *approvalv1.SubmitStatementRequest) (*approvalv1.SubmitStatementResponse, error) {
-	signed, leaf, err := parse(request.GetEnvelope())
+	st, err := parse(request.GetEnvelope())
 	if err != nil {
 		return nil, err
 	}
@@ -44,6 +43,14 @@ func (s *Server) SubmitStatement(ctx context.Context,
 		return nil, rpcserver.Overloaded("statements in progress", retryDelay)
 	}
 	defer s.submitting.Release(1)
+	if err := s.convert(ctx, []*statement{st}); err != nil {
+		return nil, err
+	}
+	leaf, err := st.leaf()
+	if err != nil {
+		return nil, err
+	}
+
 	var response *ledgerv1.SubmitResponse
 	if request.GetDryRun() {
 		response, err = s.rehearse(ctx, [][]byte{leaf})
@@ -53,10 +60,10 @@ func (s *Server) SubmitStatement(ctx context.Context,
 	if err != nil {
 		return nil, err
 	}
-	if refused := refusal(response.GetOutcomes()[0]); refused != nil {
+	if refused := st.refusal(response.GetOutcomes()[0]); refused != nil {
 		return nil, refused
 	}
-	return &approvalv1.SubmitStatementResponse{Statement: signed.Digest().Bytes(),
+	return &approvalv1.SubmitStatementResponse{Statement: st.Digest().Bytes(),
 		Index: response.GetOutcomes()[0].GetIndex(), CertifiedHeight: response.GetCertifiedHeight()}, nil
 }
 
@@ -71,10 +78,26 @@ func (s *Server) SubmitStatements(ctx context.Context,
 		return nil, rpcserver.Overloaded("batches of statements in progress", retryDelay)
 	}
 	defer s.batches.Release(1)
-	outcomes, leaves, err := parseAll(request.GetEnvelopes())
+	outcomes, statements, err := parseAll(request.GetEnvelopes())
 	if err != nil {
 		return nil, err
 	}
+	if err := s.convert(ctx, statements); err != nil {
+		return nil, err
+	}
+
+	var leaves [][]byte
+	var sent []*statement
+	for _, st := range statements {
+		leaf, err := st.leaf()
+		if err != nil {
+			refuseUnsent(st.outcome, err)
+			continue
+		}
+		leaves = append(leaves, leaf)
+		sent = append(sent, st)
+	}
+
 	var response *ledgerv1.SubmitResponse
 	if request.GetDryRun() || len(leaves) == 0 {
 		response, err = s.rehearse(ctx, leaves)
@@ -87,67 +110,64 @@ func (s *Server) SubmitStatements(ctx context.Context,
 	if err != nil {
 		return nil, err
 	}
-	decided := response.GetOutcomes()
-	for _, o := range outcomes {
-		if o.GetReason() != "" {
-			continue
-		}
-		if refused := refusal(decided[0]); refused != nil {
-			o.Reason, o.Detail = string(refused.Reason), refused.Detail
+
+	for i, st := range sent {
+		decided := response.GetOutcomes()[i]
+		if refused := st.refusal(decided); refused != nil {
+			st.outcome.Reason, st.outcome.Detail = string(refused.Reason), refused.Detail
 		} else {
-			o.Index = decided[0].GetIndex()
+			st.outcome.Index = decided.GetIndex()
 		}
-		decided = decided[1:]
 	}
 	return &approvalv1.SubmitStatementsResponse{Outcomes: outcomes, CertifiedHeight: response.GetCertifiedHeight()}, nil
 }
 
-// parse returns an envelope and the leaf that it becomes.
-func parse(file []byte) (*envelope.Envelope, []byte, error) {
-	signed, err := envelope.Parse(file)
-	if err != nil {
-		return nil, nil, reason.New(reason.Malformed, "%v", err)
-	}
-	leaf, err := record.FromEnvelope(signed)
-	return signed, leaf, err
-}
-
-// parseAll returns an outcome for each envelope, and the leaves of the valid envelopes. The outcome of an invalid
+// parseAll returns an outcome for each envelope, and the statements of the valid ones. The outcome of an invalid
 // envelope carries a reason.
 //
 // It rejects two statements on one subject. The ledger recognises only a subject's newest statement as a duplicate,
 // so a repeated call, or the second replica that is asked, would report the first of the two as refused.
-func parseAll(files [][]byte) (outcomes []*approvalv1.StatementOutcome, leaves [][]byte, err error) {
+func parseAll(files [][]byte) (outcomes []*approvalv1.StatementOutcome, statements []*statement, err error) {
 	subjects := make(map[string]int, len(files))
 	for i, file := range files {
-		signed, leaf, err := parse(file)
+		o := new(approvalv1.StatementOutcome)
+		outcomes = append(outcomes, o)
+		st, err := parse(file)
 		if err != nil {
-			refused := reason.New(reason.Malformed, "%v", err)
-			errors.As(err, &refused) // keeps a more exact reason
-			outcomes = append(outcomes, &approvalv1.StatementOutcome{Reason: string(refused.Reason), Detail: refused.Detail})
+			refuseUnsent(o, err)
 			continue
 		}
-		if signed.PayloadType == record.TypeNetworkConfig && len(files) > 1 {
+		if st.PayloadType == record.TypeNetworkConfig && len(files) > 1 {
 			return nil, nil, reason.New(reason.Malformed, "statement %d is a network configuration: submit it alone", i+1)
 		}
-		if subject, err := state.SubjectOf(signed); err == nil { // otherwise the ledger gives the reason
+		if subject, err := state.SubjectOf(st.Envelope); err == nil { // otherwise the ledger gives the reason
 			if earlier, ok := subjects[subject]; ok {
 				return nil, nil, reason.New(reason.Malformed,
 					"statements %d and %d are both about %.80q: submit the second in a later call", earlier+1, i+1, subject)
 			}
 			subjects[subject] = i
 		}
-		outcomes = append(outcomes, &approvalv1.StatementOutcome{Statement: signed.Digest().Bytes()})
-		leaves = append(leaves, leaf)
+		o.Statement = st.Digest().Bytes()
+		st.outcome = o
+		statements = append(statements, st)
 	}
-	return outcomes, leaves, nil
+	return outcomes, statements, nil
 }
 
-// refusal returns why a statement is not on the ledger, or nil if it is.
-func refusal(o *ledgerv1.RecordOutcome) *reason.Error {
+// refuseUnsent sets the outcome of a statement that cannot be sent to the ledger.
+func refuseUnsent(o *approvalv1.StatementOutcome, err error) {
+	refused := reason.New(reason.Malformed, "%v", err)
+	errors.As(err, &refused) // keeps a more exact reason
+	o.Reason, o.Detail = string(refused.Reason), refused.Detail
+}
+
+// refusal returns why the statement is not on the ledger, or nil if it is.
+func (st *statement) refusal(o *ledgerv1.RecordOutcome) *reason.Error {
 	switch why := reason.Reason(o.GetReason()); {
 	case o.GetAccepted() || why == reason.Duplicate:
 		return nil
+	case why == reason.NotAuthorised && st.unrecognised != nil:
+		return st.unrecognised
 	case why == "":
 		return &reason.Error{Reason: reason.NotCertified,
 			Detail: "the ledger neither accepted the statement nor gave a reason"}
@@ -180,7 +200,10 @@ func (s *Server) rehearse(ctx context.Context, leaves [][]byte) (*ledgerv1.Submi
 	submissions := make([]*state.Submission, len(leaves))
 	var keys []state.KeyRange
 	for i, leaf := range leaves {
-		submissions[i], keys = state.ParseSubmission([][]byte{leaf}, nil), append(keys, meterKeys(leaf)...)
+		submissions[i] = state.ParseSubmission([][]byte{leaf}, nil)
+		if r, err := record.Parse(leaf); err == nil {
+			keys = append(keys, meterKeys(r.GetStatement().GetPayloadType(), r.GetStatement().GetPayload())...)
+		}
 	}
 	if err := snapshot.Load(ctx, keys...); err != nil {
 		return nil, err
@@ -213,14 +236,10 @@ func (s *Server) rehearse(ctx context.Context, leaves [][]byte) (*ledgerv1.Submi
 }
 
 // meterKeys returns the keys of the register that the transition reads for a statement on a meter. It returns nil for
-// any other leaf.
-func meterKeys(leaf []byte) []state.KeyRange {
-	r, err := record.Parse(leaf)
-	if err != nil {
-		return nil
-	}
-	m := record.NewMessage(r.GetStatement().GetPayloadType())
-	if m == nil || record.Decode(r.GetStatement().GetPayload(), record.MaxBytes, m) != nil {
+// any other statement.
+func meterKeys(payloadType string, payload []byte) []state.KeyRange {
+	m := record.NewMessage(payloadType)
+	if m == nil || record.Decode(payload, record.MaxBytes, m) != nil {
 		return nil
 	}
 	if t, ok := m.(*recordv1.Responsibility); ok && strings.HasPrefix(t.GetAbout(), record.SubjectMeter("")) {
