@@ -258,7 +258,7 @@ func (s *Server) Run(ctx context.Context) error {
 	return s.stop(ctx)
 }
 
-// registerBuiltIn adds health and reflection and opens them to everybody.
+// registerBuiltIn adds health and reflection, and opens them to everybody. They are serving until the server stops.
 func (s *Server) registerBuiltIn() {
 	before := s.grpc.GetServiceInfo()
 	healthv1.RegisterHealthServer(s.grpc, &watchedHealth{Server: s.health, draining: s.draining})
@@ -269,6 +269,7 @@ func (s *Server) registerBuiltIn() {
 		if _, own := before[service]; own {
 			continue
 		}
+		s.SetServing(service, true)
 		for _, m := range info.Methods {
 			s.allow["/"+service+"/"+m.Name] = []identity.Role{identity.RolePublic}
 		}

@@ -76,11 +76,10 @@ func New(c Config, log *slog.Logger) (_ *Service, err error) {
 		return nil, err
 	}
 	c.Server.MaxMessageBytes = cmp.Or(c.Server.MaxMessageBytes, maxMessageBytes)
-	service := approvalv1.ApprovalService_ServiceDesc.ServiceName
-	if err := n.Listen(service, c.Server, rpcserver.Options{Allow: callers.Approval()}); err != nil {
+	if err := n.Listen(c.Server, rpcserver.Options{Allow: callers.Approval()}); err != nil {
 		return nil, err
 	}
-	approvalv1.RegisterApprovalServiceServer(n.Server, api.New(n.Follower))
+	approvalv1.RegisterApprovalServiceServer(n, api.New(n.Follower))
 	if err := n.OpenAdmin(c.Admin, nil); err != nil {
 		return nil, err
 	}

@@ -142,11 +142,10 @@ func New(ctx context.Context, c Config, log *slog.Logger) (_ *Service, err error
 	n.Metrics.MustRegister(s.gauges())
 	c.Server.MaxMessageBytes = cmp.Or(c.Server.MaxMessageBytes, maxMessageBytes)
 	c.Server.MaxStreams = cmp.Or(c.Server.MaxStreams, maxStreams)
-	service := computev1.ComputeService_ServiceDesc.ServiceName
-	if err := n.Listen(service, c.Server, rpcserver.Options{Allow: callers.Compute()}); err != nil {
+	if err := n.Listen(c.Server, rpcserver.Options{Allow: callers.Compute()}); err != nil {
 		return nil, err
 	}
-	computev1.RegisterComputeServiceServer(n.Server, api.New(n.Follower, s.events, s.endorser, s.modules, n.Log))
+	computev1.RegisterComputeServiceServer(n, api.New(n.Follower, s.events, s.endorser, s.modules, n.Log))
 	if err := n.OpenAdmin(c.Admin, nil); err != nil {
 		return nil, err
 	}

@@ -179,7 +179,7 @@ func New(c Config, log *slog.Logger) (_ *Service, err error) {
 		maps.Copy(allow, callers.Evidence())
 	}
 	options := rpcserver.Options{Allow: allow, WindowBytes: windowBytes, MobileClients: true}
-	if err := n.Listen(ingestv1.IngestService_ServiceDesc.ServiceName, c.Server, options); err != nil {
+	if err := n.Listen(c.Server, options); err != nil {
 		return nil, err
 	}
 	s.events = follower.NewReporter(n.Follower, signing, n.Log)
@@ -187,14 +187,14 @@ func New(c Config, log *slog.Logger) (_ *Service, err error) {
 	s.gateway.Traces, s.gateway.Took = n.Traces, observe(n.Metrics)
 	s.gateway.Interval, s.gateway.StuckAfter = pace.Interval(c.BlockInterval), c.StuckAfter
 	s.gateway.SetAddresses(c.addresses())
-	ingestv1.RegisterIngestServiceServer(n.Server, api.New(s.gateway))
+	ingestv1.RegisterIngestServiceServer(n, api.New(s.gateway))
 	if c.Evidence.Store != "" {
 		if s.evidence, err = evidence.OpenMounted(context.Background(), c.Evidence.Store, mounted.Beside(c.SigningKey),
 			n.Follower.NetworkID(), n.Log); err != nil {
 			return nil, err
 		}
 		s.keeper = evidence.NewKeeper(c.NodeID, s.evidence, n.Follower, s.events, c.Evidence.MaxBytes, n.Log)
-		evidencev1.RegisterEvidenceServiceServer(n.Server, api.NewEvidence(s.keeper))
+		evidencev1.RegisterEvidenceServiceServer(n, api.NewEvidence(s.keeper))
 	}
 	s.health = newEndorserHealth(n.Follower.Snapshot, n.Follower.Replicas, s.endorsers.current,
 		func(enough, certification bool) {
@@ -255,11 +255,12 @@ func (s *Service) Run(ctx context.Context) (err error) {
 				func(ctx context.Context) error { return s.keeper.RunCollector(ctx, s.collectAfter) })
 		}
 	}
-	run.AddFunc("readiness", s.node.Ready)
 	run.AddFunc("ledger time", s.gateway.Watch)
 	run.AddFunc("attendance", s.health.run)
 	run.AddFunc("stuck meters", s.gateway.LogStuck)
 	run.AddFunc("grpc", s.node.Server.Run)
-	run.AddFunc("gateway", s.gateway.Run) // the last to start is the first to stop
+	run.AddFunc("gateway", s.gateway.Run)
+	// The last to start is the first to stop, so health checks fail while the gateway answers its last samples.
+	run.AddFunc("readiness", s.node.Ready)
 	return run.Run(ctx)
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	reflectionv1 "google.golang.org/grpc/reflection/grpc_reflection_v1"
 	"google.golang.org/grpc/status"
 
@@ -593,6 +594,11 @@ func TestStopAnswersWhatWasTaken(t *testing.T) {
 		refused := err != nil || reason.Reason(r.GetRefusal().GetReason()) == reason.NotReady
 		return testwait.Want(refused, "it answers %v", r)
 	})
+	health, err := healthv1.NewHealthClient(b.connection).Check(b.ctx,
+		&healthv1.HealthCheckRequest{Service: ingestv1.IngestService_ServiceDesc.ServiceName})
+	if err != nil || health.GetStatus() != healthv1.HealthCheckResponse_NOT_SERVING {
+		t.Errorf("a gateway that refuses new samples reports %v, %v", health.GetStatus(), err)
+	}
 	close(release)
 	r, err := stream.Recv()
 	if err != nil || r.GetSubmit().GetReceipt() == nil {

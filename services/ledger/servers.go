@@ -9,6 +9,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
 	"github.com/lacre-metrology/lacre/internal/lastbackup"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/callers"
@@ -113,6 +114,7 @@ type serving struct {
 // serve updates the health checks.
 func (s *servers) serve(now serving) {
 	s.grpc.SetServing(ledgerv1.LedgerService_ServiceDesc.ServiceName, now.follows)
+	s.grpc.SetServing(replicav1.ReplicaService_ServiceDesc.ServiceName, now.follows)
 	s.grpc.SetServing(rpcserver.Cosigning, now.cosigning)
 	s.grpc.SetServing(rpcserver.Certification, now.certification)
 	s.grpc.SetServing(rpcserver.Ordering, now.ordering)

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc"
 
 	"github.com/lacre-metrology/lacre/internal/lastbackup"
 	"github.com/lacre-metrology/lacre/platform/admin"
@@ -30,7 +31,7 @@ type Node struct {
 	Admin    *admin.Server
 
 	kind, id string
-	service  string // the gRPC service whose health shows readiness
+	services []string // the gRPC services, whose health shows readiness
 }
 
 // New returns a node of a kind, such as "ingest". It opens nothing.
@@ -59,20 +60,23 @@ func (n *Node) Follow(ledger follower.Config, traces tracing.Config) (err error)
 	return nil
 }
 
-// Listen opens the gRPC port, and completes the options with the node's own parts. The named service is reported as
-// not serving until Ready finds it ready.
-func (n *Node) Listen(service string, c rpcserver.Config, o rpcserver.Options) (err error) {
+// Listen opens the gRPC port, and completes the options with the node's own parts.
+func (n *Node) Listen(c rpcserver.Config, o rpcserver.Options) (err error) {
 	o.Node = n.Identity
 	o.Registry = n.Follower.Registry()
 	o.Logger = n.Log
 	o.Metrics = n.Metrics
 	o.Traces = n.Traces
-	if n.Server, err = rpcserver.New(c, o); err != nil {
-		return err
-	}
-	n.service = service
-	n.Server.SetServing(service, false)
-	return nil
+	n.Server, err = rpcserver.New(c, o)
+	return err
+}
+
+// RegisterService implements grpc.ServiceRegistrar. The service is reported as not serving until Ready finds the node
+// ready.
+func (n *Node) RegisterService(desc *grpc.ServiceDesc, implementation any) {
+	n.Server.RegisterService(desc, implementation)
+	n.Server.SetServing(desc.ServiceName, false)
+	n.services = append(n.services, desc.ServiceName)
 }
 
 // OpenAdmin opens the admin port. The callback explains why the service is not ready, and may be nil.
@@ -99,10 +103,17 @@ func (n *Node) Runner() *lifecycle.Runner {
 	return run
 }
 
-// Ready marks the service as serving once it has caught up with the certified height, and as not serving while the
-// follower withholds its state. It returns when ctx ends.
+// Ready marks the services as serving once the node has caught up with the certified height, and as not serving while
+// the follower withholds its state. When ctx ends, it marks them as not serving and returns.
 func (n *Node) Ready(ctx context.Context) error {
-	return n.Follower.ReportReadiness(ctx, func(ready bool) { n.Server.SetServing(n.service, ready) })
+	defer n.setServing(false)
+	return n.Follower.ReportReadiness(ctx, n.setServing)
+}
+
+func (n *Node) setServing(ready bool) {
+	for _, service := range n.services {
+		n.Server.SetServing(service, ready)
+	}
 }
 
 // Close releases whatever was opened. Use it only for a node that is never run.
