@@ -56,7 +56,8 @@ func (e *GatewayError) Unwrap() error { return e.Err }
 
 // admissions maps each reason for which a gateway refuses a meter to a remedy.
 var admissions = map[reason.Reason]string{
-	reason.PermissionDenied: "have the meter registered with its current TLS key, or use the registered key",
+	reason.PermissionDenied: "have the meter registered with its current TLS key, or use the registered key; " +
+		"if a proxy terminates TLS in front of the gateway, have it pass TLS through",
 	reason.KeyEnded: "use the newer key, or ask the notified body why the meter's key is no longer registered; " +
 		"recorded samples are kept",
 	reason.WrongNetwork: "use a gateway of the meter's own network",

@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	"github.com/lacre-metrology/lacre/internal/testwait"
+	"github.com/lacre-metrology/lacre/platform/cause"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
@@ -192,5 +193,18 @@ func TestAGatewayDoesNotLearnTheMetersDeadline(t *testing.T) {
 		}
 	case <-ctx.Done():
 		t.Fatal("the meter opens no stream")
+	}
+}
+
+// A proxy that terminates TLS shows its own key to the meter, or hides the meter's key from the gateway.
+func TestErrorsNameAProxyThatTerminatesTLS(t *testing.T) {
+	for _, err := range []error{
+		&cause.Connection{Address: "gateway:7421", Step: cause.Shaking, Err: identity.ErrUnexpectedPeer},
+		reason.New(reason.PermissionDenied, "the caller presented no certificate"), // from an earlier release
+	} {
+		_, remedy := (&GatewayError{Endpoint: "gateway:7421", Err: err}).Explain()
+		if !strings.Contains(remedy, "proxy") || !strings.Contains(remedy, "terminates TLS") {
+			t.Errorf("the remedy for %v is %q", err, remedy)
+		}
 	}
 }

@@ -125,7 +125,7 @@ func explainAfterConnect(at string, err error) Cause {
 		return Cause{What: fmt.Sprintf("%s is not the expected node, or has another TLS key: %v", at, err),
 			Lasting: true,
 			Remedy: "check address and key: \"lacre node list\" prints the TLS keys of all nodes; if both are right, " +
-				"another server is answering at that address"}
+				"another server is answering at that address, such as a proxy that terminates TLS"}
 	case errors.As(err, &certificate):
 		return Cause{What: fmt.Sprintf("the certificate of %s is not accepted: %v", at, err), Lasting: true,
 			Remedy: "check a node by its TLS key, which \"lacre node list\" prints, not by its certificate's issuer"}
@@ -147,7 +147,7 @@ func explainAfterConnect(at string, err error) Cause {
 			Remedy: "check that the address is a node's gRPC server, and that no firewall blocks it"}
 	}
 	return Cause{What: fmt.Sprintf("no TLS connection to %s: %v", at, err),
-		Remedy: "check that the address is a node's gRPC server"}
+		Remedy: "check that the address is a node's gRPC server, and not a proxy that terminates TLS"}
 }
 
 func timeout(err error) bool {

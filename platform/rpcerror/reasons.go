@@ -149,7 +149,7 @@ var Reasons = []Entry{
 		"The caller's TLS key has no role that allows this call (rule N1), or the network does not show measurements to " +
 			"this caller.",
 		"Call with the key of an authorised node or observer (`--as KEY.pem`); a notice code works too, but only " +
-			"if it matches the notice."},
+			"if it matches the notice. A proxy that terminates TLS hides the key, so have it pass TLS through."},
 	{reason.KeyEnded, codes.PermissionDenied, false,
 		"A statement on the ledger ended the registration of the caller's key, or replaced the key (rule N1).",
 		"Use the newer key, or contact the signer of the statement that the detail names."},

@@ -62,6 +62,9 @@ func (a Allow) check(services map[string]grpc.ServiceInfo) error {
 	return errors.Join(failures...)
 }
 
+// proxyHint is part of the refusal of an unknown caller, so that clients of every release show it.
+const proxyHint = " (a proxy that terminates TLS would hide the caller's own key)"
+
 // authorise decides whether a call is allowed, using the registry's current state. A refusal shows the allowed roles
 // and the caller's role, or names the statement that ended the registration of the caller's key.
 func (a Allow) authorise(method string, caller identity.Peer, registry identity.Registry) error {
@@ -70,7 +73,7 @@ func (a Allow) authorise(method string, caller identity.Peer, registry identity.
 		(caller.Role != identity.RolePublic && slices.Contains(roles, caller.Role)) {
 		return nil
 	}
-	who := "the caller presented no certificate"
+	who := "the caller presented no certificate" + proxyHint
 	switch {
 	case caller.Role != identity.RolePublic:
 		who = fmt.Sprintf("%s of %s is registered as %s", caller.ID, caller.Organisation, caller.Role)
@@ -80,7 +83,7 @@ func (a Allow) authorise(method string, caller identity.Peer, registry identity.
 				return err
 			}
 		}
-		who = fmt.Sprintf("the caller's key %s is not registered", identity.Short(caller.SPKI))
+		who = fmt.Sprintf("the caller's key %s is not registered%s", identity.Short(caller.SPKI), proxyHint)
 	}
 	return reason.New(reason.PermissionDenied, "%s is open to %v; %s", method, roles, who)
 }

@@ -188,6 +188,8 @@ func TestN1_RolesDecideWhoCallsWhat(t *testing.T) {
 		{submit, "endorser", "e1 of bolt is registered as endorser"},
 		{submit, "unknown key", "is not registered"},
 		{submit, "no certificate", "no certificate"},
+		{submit, "unknown key", "a proxy that terminates TLS"},
+		{submit, "no certificate", "a proxy that terminates TLS"},
 		{getStatus, "gateway", yes},
 		{getStatus, "endorser", yes},
 		{getStatus, "unknown key", yes},

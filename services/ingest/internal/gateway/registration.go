@@ -79,7 +79,8 @@ func meterWithKey(view state.View, key identity.SPKI) (string, error) {
 	}
 	id, isMeter := strings.CutPrefix(subject, record.SubjectMeter(""))
 	if !isMeter {
-		return "", reason.New(reason.PermissionDenied, "no meter is registered with the TLS key %x", key[:])
+		return "", reason.New(reason.PermissionDenied, "no meter is registered with the TLS key %x "+
+			"(a proxy that terminates TLS would hide the meter's own key)", key[:])
 	}
 	return id, nil
 }
