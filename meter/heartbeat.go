@@ -52,6 +52,25 @@ func (s *sender) beat(ctx context.Context, client ingestv1.IngestServiceClient, 
 	}
 }
 
+// idleSince is the start of a period in which the meter has neither recorded a sample nor delivered a heartbeat.
+type idleSince struct {
+	time  time.Time
+	signs uint64 // the number of samples and heartbeats at that time
+}
+
+// beatIfMissed sends a heartbeat at the start of a session if earlier sessions went an interval without a sign of
+// life. The intervals restart with each session, so they never end if a proxy closes idle connections sooner.
+func (s *sender) beatIfMissed(ctx context.Context, client ingestv1.IngestServiceClient, now time.Time) {
+	interval := s.meter.config.Heartbeat
+	signs := s.meter.counts.recorded.Load() + s.meter.counts.heartbeats.Load()
+	switch {
+	case s.idle.time.IsZero() || signs != s.idle.signs:
+		s.idle = idleSince{time: now, signs: signs}
+	case interval > 0 && now.Sub(s.idle.time) >= interval:
+		_ = s.beatOnce(ctx, client) // the next interval or session tries again
+	}
+}
+
 // beatOnce signs and sends one heartbeat. It returns nil if the gateway reports it as certified.
 func (s *sender) beatOnce(ctx context.Context, client ingestv1.IngestServiceClient) error {
 	leaf, ok, err := s.meter.heartbeat(time.Now())

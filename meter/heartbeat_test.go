@@ -224,3 +224,30 @@ func TestHeartbeatIntervalIsBounded(t *testing.T) {
 		t.Error("an interval below 10 s is taken")
 	}
 }
+
+// Behind a proxy with a short timeout, no session lasts a whole interval.
+func TestShortSessionsStillSendHeartbeats(t *testing.T) {
+	n := newNotary(t)
+	c := configOf(t, n, startGateway(t, n))
+	c.Heartbeat = time.Hour // the meter's own session sends none
+	m := openMeter(t, c)
+	must(t, m.AwaitBlock(t.Context()))
+	sessions := newSender(m, m.sender.timing)
+	gateway := &pulses{got: make(chan []byte, 8)}
+	for i, session := range []struct {
+		minute   time.Duration
+		captures bool // just before the session
+		want     int  // heartbeats so far
+	}{
+		{0, false, 0}, {40, false, 0}, {80, false, 1}, {120, false, 1}, {160, false, 1},
+		{200, true, 1}, {240, false, 1}, {280, false, 2},
+	} {
+		if session.captures {
+			recordAll(t, m, 1)
+		}
+		sessions.beatIfMissed(t.Context(), gateway, captureTime.Add(session.minute*time.Minute))
+		if len(gateway.got) != session.want {
+			t.Fatalf("%d heartbeats after session %d, want %d", len(gateway.got), i+1, session.want)
+		}
+	}
+}

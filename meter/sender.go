@@ -37,7 +37,8 @@ type sender struct {
 	beatEvery int               // number of heartbeat intervals between heartbeats while the meter stays idle
 	// for each endpoint, the number of consecutive silent sessions; used only by the run method
 	misses map[string]int32
-	link   *uplink // the current session's link; set before the session's goroutines start
+	link   *uplink   // the current session's link; set before the session's goroutines start
+	idle   idleSince // used only by beatIfMissed, once in each session
 
 	mu       sync.Mutex        // guards the rest
 	endpoint string            // the gateway in use
@@ -189,6 +190,7 @@ func (s *sender) session(running context.Context, endpoint string) (useful bool,
 	}
 	helpers.Go(func() {
 		if await(ctx, positionKnown) { // wait for the position, because a heartbeat includes the newest counter
+			s.beatIfMissed(ctx, client, time.Now())
 			s.beat(ctx, client, intervals)
 		}
 	})
