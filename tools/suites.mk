@@ -184,6 +184,12 @@ needs.links := nftables iproute2 curl
 links: build ## run INCIDENTS (default: all) with packet loss and delay while meters submit samples (needs root and TUN)
 	testbed/drills/links.sh bin $(INCIDENTS)
 
+.PHONY: haproxy
+needs.haproxy := haproxy iproute2 nftables jq
+haproxy: build ## run meters through deploy/haproxy.cfg, and through proxies that terminate TLS; needs root
+	testbed/drills/haproxy.sh bin
+	testbed/drills/haproxy-idle.sh bin
+
 .PHONY: test-sockets
 test-sockets: ## run the ledger's tests on real sockets, the real clock and the disk
 	$(GO_TEST) -timeout 30m $(TESTFLAGS) ./services/ledger ./services/ledger/internal/ordering/raft -sockets

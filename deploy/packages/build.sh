@@ -49,7 +49,7 @@ gzip -9n "$common"/usr/share/man/man?/*
 "$here/lacre" completion fish >"$common/usr/share/fish/vendor_completions.d/lacre.fish"
 "$here/lacre" completion zsh >"$work/_lacre" # its folder depends on the distribution
 cp -r README.md CHANGELOG.md SECURITY.md docs "$doc"
-cp -r deploy/config deploy/monitoring deploy/ceremony.sh "$doc/deploy"
+cp -r deploy/config deploy/monitoring deploy/ceremony.sh deploy/haproxy.cfg "$doc/deploy"
 install -D -m 0644 -t "$common/usr/share/lacre/monitoring" deploy/monitoring/{alerts,monitor,machine,central,web}.yaml deploy/monitoring/dashboard.json
 {
   cat NOTICE LICENSE

@@ -1,5 +1,5 @@
-// Package dsse converts DSSE envelopes that third-party tools write to the ledger's form. The commands and the approval
-// service share it.
+// Package dsse converts DSSE envelopes that third-party tools write to the ledger's form. The commands and the
+// approval service share it.
 //
 // Source: DSSE protocol v1.0.0 and its JSON envelope. Package core/envelope defines the canonical form.
 //
@@ -32,8 +32,8 @@ type Signature struct {
 	Sig   string `json:"sig"` // base64
 }
 
-// Parse parses an envelope in any form that DSSE allows, and leaves its signatures unchanged. The caller must limit the
-// size of value. The error is that of envelope.Parse.
+// Parse parses an envelope in any form that DSSE allows, and leaves its signatures unchanged. The caller must limit
+// the size of value. The error is that of envelope.Parse.
 func Parse(value []byte) (*envelope.Envelope, error) {
 	e, err := envelope.Parse(value)
 	if err == nil {

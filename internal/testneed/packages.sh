@@ -48,6 +48,7 @@ e2fsprogs               all   command -v mkfs.ext4 || test -x /usr/sbin/mkfs.ext
 firefox-esr             all   command -v firefox-esr
 gcc-arm-none-eabi       all   command -v arm-none-eabi-gcc
 gnuplot-nox             all   command -v gnuplot
+haproxy                 all   command -v haproxy || test -x /usr/sbin/haproxy
 iproute2                all   command -v ss
 jq                      all   command -v jq
 libstd-rust-dev-wasm32  all   test -n "${RUSTC:-}" || test -d /usr/lib/rustlib/wasm32-unknown-unknown

@@ -110,9 +110,10 @@ func (b *bench) rollover(id string) (canonical []byte, old signature.Key) {
 	})); err != nil {
 		b.t.Fatal(err)
 	}
+	next := statetest.Tagged(signature.P256, statetest.P256Key(id+" next"))
 	return b.make(func(n *statetest.Network) []byte {
-		return n.Sign(&recordv1.MeterKeyRollover{Header: n.Header(record.SubjectMeter(id)), MeterId: id, FirstCounter: 2,
-			Key: statetest.Tagged(signature.P256, statetest.P256Key(id+" next"))}, statetest.Body(), signer)
+		return n.Sign(&recordv1.MeterKeyRollover{Header: n.Header(record.SubjectMeter(id)), MeterId: id,
+			FirstCounter: 2, Key: next}, statetest.Body(), signer)
 	}), old
 }
 
@@ -176,6 +177,8 @@ func TestOtherSpellingsGainNothing(t *testing.T) {
 	otherPayload := respell(t, good, func(f *dsse.Form) {
 		respell(t, stranger, func(other *dsse.Form) { f.Payload = other.Payload })
 	})
+	spacedType := respell(t, good, func(f *dsse.Form) { f.PayloadType += " " })
+	padded := slices.Concat(good, bytes.Repeat([]byte(" "), envelope.MaxEncoded))
 	before := len(b.ledger.Leaves())
 	for name, c := range map[string]struct {
 		file []byte
@@ -186,9 +189,9 @@ func TestOtherSpellingsGainNothing(t *testing.T) {
 		"another payload, newline":   {append(otherPayload, '\n'), reason.BadSignature},
 		"another network's":          {respell(t, foreign, withoutKeyIDs), reason.WrongNetwork},
 		"no signature":               {respell(t, good, func(f *dsse.Form) { f.Signatures = nil }), reason.Malformed},
-		"a type with a space":        {respell(t, good, func(f *dsse.Form) { f.PayloadType += " " }), reason.Malformed},
+		"a type with a space":        {spacedType, reason.Malformed},
 		"two envelopes":              {slices.Concat(good, good), reason.Malformed},
-		"too much white space":       {slices.Concat(good, bytes.Repeat([]byte(" "), envelope.MaxEncoded)), reason.Malformed},
+		"too much white space":       {padded, reason.Malformed},
 	} {
 		if _, err := b.submit(c.file); reason.Of(err) != c.want {
 			t.Errorf("%s: got %v, want %s", name, err, c.want)

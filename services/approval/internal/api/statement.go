@@ -41,7 +41,9 @@ func parse(file []byte) (*statement, error) {
 	if err != nil {
 		return nil, reason.New(reason.Malformed, "%v", err)
 	}
-	slices.SortStableFunc(signed.Signatures, func(a, b envelope.Signature) int { return cmp.Compare(a.KeyID, b.KeyID) })
+	slices.SortStableFunc(signed.Signatures, func(a, b envelope.Signature) int {
+		return cmp.Compare(a.KeyID, b.KeyID)
+	})
 	return &statement{Envelope: signed}, nil
 }
 
@@ -141,13 +143,13 @@ func (st *statement) recognise(keys []signature.Key, trials *int) {
 	}
 }
 
-// convertSignatures returns the signatures of e in the ledger's form. It stops at the first that none of the keys made.
+// convertSignatures returns the signatures of e in the ledger's form. It stops at the first that no key made.
 func convertSignatures(e *envelope.Envelope, keys []signature.Key, trials *int) ([]envelope.Signature, *reason.Error) {
 	message := e.PAE()
 	var converted []envelope.Signature
 	for _, s := range e.Signatures {
 		if *trials -= len(keys); *trials < 0 {
-			return nil, reason.New(reason.TooLarge, "finding the signers of this call needs more than %d verifications: "+
+			return nil, reason.New(reason.TooLarge, "finding this call's signers needs over %d verifications: "+
 				"submit fewer statements at a time, or use the ledger's key IDs", maxTrials)
 		}
 		recognised, ok := dsse.Recognise(message, s.Sig, keys)
