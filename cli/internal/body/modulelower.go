@@ -39,6 +39,9 @@ func lowerModule(a *base.App, file, out string) error {
 	if out == "" || out == "-" {
 		return base.Usage("give --out FILE: the file for the lowered module")
 	}
+	if err := base.CheckOutputs([]string{out, funcnames.Path(out)}, file); err != nil {
+		return err
+	}
 	compiled, err := userfile.Read(file, lower.MaxInputBytes)
 	if err != nil {
 		return err
@@ -52,8 +55,8 @@ func lowerModule(a *base.App, file, out string) error {
 	if err != nil {
 		return err
 	}
-	if err := a.WriteFile(funcnames.Path(out), names); err != nil {
+	if err := a.WriteFile(out, lowered.Binary); err != nil {
 		return err
 	}
-	return a.WriteFile(out, lowered.Binary)
+	return a.WriteFile(funcnames.Path(out), names)
 }

@@ -13,7 +13,8 @@ import (
 // Limits on the input. They only bound the cost of lowering; the profile's are much lower.
 const (
 	maxSectionBytes = 1 << 20 // except for custom sections, which hold debugging information
-	maxEntries      = 4096    // of a section, and of the table
+	maxEntries      = 4096    // of a section
+	maxPointers     = 1024    // the size of the table
 )
 
 const (
@@ -226,6 +227,10 @@ func (d *decoder) readTable(r *reader, index int) {
 	d.hasTable = true
 	d.table = map[uint32]*function{}
 	d.tableSize, _ = readLimits(r)
+	if d.tableSize > maxPointers {
+		r.refuse("the module takes the addresses of %d functions, and the profile allows %d functions; use fewer",
+			d.tableSize, profile.MaxFunctions)
+	}
 }
 
 func (d *decoder) readMemory(r *reader, index int) {
@@ -246,6 +251,10 @@ func (d *decoder) readGlobal(r *reader, _ int) {
 // readExport keeps functions and the memory.
 func (d *decoder) readExport(r *reader, _ int) {
 	name := string(r.sized())
+	if name == "_initialize" || name == "__wasm_call_ctors" {
+		r.refuse("the module expects a call of %s to run its constructors, which the sandbox never makes; call "+
+			"__wasm_call_ctors at the start of measure instead, as build.sh does", name)
+	}
 	switch r.byte() {
 	case kindFunction:
 		d.exports = append(d.exports, export{name: name, function: d.functionAt(r)})
@@ -262,7 +271,7 @@ func (d *decoder) readElements(r *reader, _ int) {
 	for i := range r.count(maxEntries, "function pointers") {
 		slot := uint64(uint32(first)) + uint64(i)
 		f := d.functionAt(r)
-		if slot >= uint64(min(d.tableSize, maxEntries)) {
+		if slot >= uint64(d.tableSize) {
 			r.malformed("function pointer %d is outside the table", slot)
 		}
 		if !r.ok() {

@@ -218,6 +218,8 @@ func refusals() []refusal {
 	printf := w.Cat([]byte{1}, w.Vec([]byte("wasi")), w.Vec([]byte("fd_write\n")), []byte{0, 0})
 	body := func(code ...byte) []byte { return w.WithMeasure(nil, code, w.End).Encode() }
 	minimal := w.Minimal().Encode()
+	reactor := w.Minimal()
+	reactor.Exports = append(reactor.Exports, w.Export{Name: "_initialize"})
 
 	return []refusal{
 		{nil, "not a WebAssembly module"},
@@ -227,6 +229,8 @@ func refusals() []refusal {
 		{withTable(pointing, w.Measure), "function 5 -> a function pointer -> function 5"},
 		{withSection(w.Section{ID: profile.SectionImport, Content: printf}), `imports "fd_write\n"`},
 		{withSection(w.Section{ID: profile.SectionStart, Content: []byte{0}}), "start function"},
+		{reactor.Encode(), "expects a call of _initialize"},
+		{withTable(w.Minimal(), make([]int, maxPointers)...), "takes the addresses of"},
 		{withSection(w.Custom("linking", nil)), "object file"},
 		{withSection(w.Custom("lacre.module", []byte("other 1.0.0"))), "lacre.module is repeated"},
 		{withSection(w.Section{ID: profile.SectionData, Content: []byte{1, 1, 0}}), "passive segment"},
