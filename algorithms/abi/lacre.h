@@ -57,6 +57,9 @@ void lacre_place_names(void) { // never called: it only gives the assembler the 
 #endif
 
 static i32 run(void);
+#ifndef LACRE_RUN // for a module with libraries or constructors, lacre_runtime.h adds steps around run
+#define LACRE_RUN() run()
+#endif
 static i32 lacre_refusal; // set by lacre_round
 
 static inline i32 well_formed(u32 length) {
@@ -73,14 +76,10 @@ EXPORT(input_cap)(void) { return sizeof input; }
 EXPORT(output_ptr)(void) { return (i32)&lacre_memory.out; }
 EXPORT(output_cap)(void) { return sizeof lacre_memory.out; }
 EXPORT(measure)(u32 length) {
-#ifdef LACRE_CONSTRUCTORS // defined by the build script if the module has any
-  void lacre_construct(void) __asm__("__wasm_call_ctors");
-  lacre_construct();
-#endif
   for (i32 i = 0; i < VALUES; i++)
     value[i] = 0;
   lacre_memory.out.values = VALUES;
-  lacre_memory.out.code = well_formed(length) ? run() : MALFORMED_INPUT;
+  lacre_memory.out.code = well_formed(length) ? LACRE_RUN() : MALFORMED_INPUT;
   if (lacre_refusal)
     lacre_memory.out.code = lacre_refusal;
   return sizeof lacre_memory.out;

@@ -29,8 +29,8 @@ func (t *trace) explain(outcome sandbox.Outcome) (explanation, error) {
 	return explanation{}, errors.New("the traced call did not end as it did in the sandbox")
 }
 
-// explainTrap relies on the names of the C library's functions, and on those that "lacre module lower" gives to its
-// routines: each is named after the instruction that it replaces.
+// explainTrap relies on the names of the functions in the C library and in the starter's lacre_runtime.h, and on those
+// that "lacre module lower" gives to its routines: each is named after the instruction that it replaces.
 func (t *trace) explainTrap() explanation {
 	name := t.calls[0].Name
 	switch {
@@ -51,7 +51,11 @@ func (t *trace) explainTrap() explanation {
 	case name == "call_indirect":
 		return explanation{"a call through a function pointer that is null or has the wrong type",
 			"set the pointer before the call, and do not cast it to another type"}
-	case strings.HasPrefix(name, "i32.trunc_f"), strings.HasPrefix(name, "i64.trunc_f"):
+	case name == "lacre_check_heap":
+		return explanation{"the heap was exhausted, but the module went on and returned VALID",
+			"check what malloc returns, and allocate less; a module has 4 MiB of memory in all"}
+	case strings.HasPrefix(name, "i32.trunc_f"), strings.HasPrefix(name, "i64.trunc_f"),
+		strings.HasPrefix(name, "__ubsan_handle_float_cast_overflow"):
 		return explanation{"a NaN, an infinity or a number out of range was converted to an integer",
 			"check the number before the cast, and return a refusal's code if it does not fit"}
 	}

@@ -50,7 +50,7 @@ var (
 var byReason = map[profile.Reason]explanation{
 	profile.ReasonModuleSize: {
 		fmt.Sprintf("the code and the initialised data exceed %d KiB", profile.MaxModuleBytes>>10),
-		"compile with -Os and without -g, remove printf and unused code, and compute large tables at run time"},
+		"build with CFLAGS=-Os sh build.sh, remove unused code, and compute large tables at run time"},
 	profile.ReasonMagic: {"the file is not WebAssembly", "give the .wasm file that build.sh writes"},
 	profile.ReasonInteger: {"the file is damaged, or is an object file that was not linked",
 		"build the module again with build.sh"},

@@ -3,6 +3,7 @@ package starter
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"math"
 	"math/rand/v2"
@@ -261,6 +262,44 @@ static i32 run(void) {
 	check(t, json.Unmarshal([]byte(read(t, f.dir, "entry.names.json")), &names))
 	if !slices.Contains(names.Functions, "__assert_fail") || !slices.Contains(names.Functions, "abort") {
 		t.Errorf("the traps have no functions of their own: %q", names.Functions)
+	}
+}
+
+func TestFaultsGiveNoValueAndAreExplained(t *testing.T) {
+	needLibc(t)
+	f := folderWith(t, map[string]string{"entry.c": strings.Replace(prologue, "VALUES = 3", "VALUES = 2", 1) + `
+#include <assert.h>
+#include <math.h>
+#include <stdlib.h>
+static volatile double not_a_number = NAN;
+static volatile size_t too_much = 5 << 20;
+static void (*volatile unset)(void);
+static i32 run(void) {
+  switch (parameter[0]) {
+  case 1: value[0] = not_a_number; break;
+  case 2: value[0] = (unsigned char)(float)not_a_number; break;
+  case 3: value[0] = lround(not_a_number); break;
+  case 4: value[0] = llrintf(not_a_number); break;
+  case 5: value[0] = *(char *)malloc(too_much); break;
+  case 6: value[0] = *(char *)calloc(1, too_much); break;
+  case 7: value[0] = *(char *)realloc(malloc(1), too_much); break;
+  case 8: assert(not_a_number > 0); break;
+  case 9: unset(); break;
+  default: value[0] = lround(2.5) + lrint(2.5) + !realloc(malloc(1), 8);
+  }
+  return VALID;
+}`})
+	f.run("sh build.sh entry.c")
+	f.wantValues(f.load()(0, 0), 5, 0)
+
+	const nan, heap = "a NaN, an infinity", "the heap was exhausted"
+	for i, want := range []string{nan, nan, nan, nan, heap, heap, heap, "an assert failed", "function pointer"} {
+		f.write("one.csv", "7\n")
+		output, _ := f.try(fmt.Sprintf(`lacre module run entry.wasm --schema schema.json --recording one.csv --rate 1 `+
+			`--scale 1 --parameter "pulse_volume=0.00%d mL" --parameter "uncertainty=0 %%"`, i+1))
+		if !strings.Contains(output, "EXECUTION_FAILED") || !strings.Contains(output, want) {
+			t.Errorf("case %d: want a trap with %q, got:\n%s", i+1, want, output)
+		}
 	}
 }
 

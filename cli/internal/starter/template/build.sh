@@ -87,8 +87,9 @@ find_libc() {
 }
 
 # compile SOURCE OPTION... compiles one file. -mcpu=mvp excludes the extensions of WebAssembly. Without strength
-# reduction, loops run faster in the sandbox. The bytes must not depend on the folder, on the time, or on this
-# machine's mathematical library, which the compiler would use for built-in functions.
+# reduction, loops run faster in the sandbox. The bytes must not depend on the folder or on the time. Nor should they
+# depend on this machine's mathematical library, with which the compiler evaluates built-in functions; only C++'s
+# <cmath> still uses those. The sanitizer makes a cast trap if the number does not fit into the integer.
 compile() {
   case $1 in
   *.c) set -- -std=gnu11 -c "$@" ;;
@@ -103,7 +104,8 @@ compile() {
   "$cc" -mcpu=mvp -O2 -mllvm -disable-lsr -fno-builtin -nostdlibinc -Wall -Wextra -I "$here" \
     -Wno-builtin-macro-redefined -D__FILE__=__FILE_NAME__ -D__BASE_FILE__=__FILE_NAME__ \
     -D__DATE__='"Jan  1 1970"' -D__TIME__='"00:00:00"' -D__TIMESTAMP__='"Thu Jan  1 00:00:00 1970"' \
-    ${with_constructors:+-DLACRE_CONSTRUCTORS} "$@" -fno-fast-math -ffp-contract=off
+    -fsanitize=float-cast-overflow -fsanitize-minimal-runtime -fno-sanitize-recover=all \
+    ${with_runtime:+-include "$here/lacre_runtime.h"} "$@" -fno-fast-math -ffp-contract=off
 }
 
 # link_objects writes linked.wasm. --stack-first puts the stack and the data below the input, as the profile requires.
@@ -115,6 +117,7 @@ link_objects() {
     builtins=$("$cc" --target="$libc_target" -print-libgcc-file-name)
     if [ -f "$builtins" ]; then set -- "$@" "$builtins"; fi
   fi
+  if [ -n "$with_libc" ]; then set -- "$@" --wrap=malloc --wrap=calloc --wrap=realloc --wrap=aligned_alloc; fi
   "$ld" --no-entry --stack-first -z stack-size="${STACK_BYTES:-65536}" --fatal-warnings "$@" -o "$tmp/linked.wasm"
 }
 
@@ -131,6 +134,8 @@ build() {
       compile "$source" -o "$object" || return 1
     fi
   done
+  printf '#include "lacre_runtime.h"\n' >"$tmp/runtime.c"
+  (CFLAGS='' && compile "$tmp/runtime.c" -o "$tmp/runtime.o" -DLACRE_RUNTIME_SOURCE) || return 1
   link_objects
 }
 
@@ -145,20 +150,12 @@ installed "$lacre" || fail "$lacre was not found. Put the program lacre on the P
 
 # wasi-libc is used only if the sources do not build without it, so that installing it changes no module.
 with_libc=
-with_constructors=
+with_runtime=
 if build "$@" 2>"$tmp/log"; then
   cat "$tmp/log" >&2
 elif find_libc; then
   with_libc=yes
-  cat >"$tmp/traps.c" <<'END'
-// The libraries' versions of these functions print a message, which a module cannot do.
-#define TRAP(name, ...) __attribute__((weak)) void name(__VA_ARGS__) { __builtin_trap(); }
-#pragma clang diagnostic ignored "-Wunused-parameter"
-TRAP(__assert_fail, const char *test, const char *file, int line, const char *function)
-TRAP(abort_message, const char *format, ...)
-TRAP(_ZNSt3__222__libcpp_verbose_abortEPKcz, const char *format, ...)
-END
-  set -- "$@" "$tmp/traps.c"
+  with_runtime=yes
   build "$@" || fail "The build failed. Give all source files as arguments, and their include folders in CFLAGS." \
     "On Debian, __multi3 and its like are in libclang-rt-$major-dev-wasm32, and C++ needs libc++-$major-dev-wasm32."
 else
@@ -170,7 +167,7 @@ fi
 
 # If there are constructors, the linker wraps every export, which the profile forbids. Let measure call them instead.
 if grep -q '\.command_export' "$tmp/linked.wasm"; then
-  with_constructors=yes
+  with_runtime=yes
   build "$@"
 fi
 
