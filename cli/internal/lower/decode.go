@@ -25,6 +25,9 @@ const (
 	typeFuncref     = 0x70
 	kindFunction    = 0
 	kindMemory      = 2
+
+	// reactorStart is the export with which a host of the WebAssembly System Interface runs constructors.
+	reactorStart = "_initialize" //nolint:misspell // the name is fixed.
 )
 
 // A decoder builds a module from its sections. It checks the encoding and every index that lowering follows. Types
@@ -251,7 +254,7 @@ func (d *decoder) readGlobal(r *reader, _ int) {
 // readExport keeps functions and the memory.
 func (d *decoder) readExport(r *reader, _ int) {
 	name := string(r.sized())
-	if name == "_initialize" || name == "__wasm_call_ctors" {
+	if name == reactorStart || name == "__wasm_call_ctors" {
 		r.refuse("the module expects a call of %s to run its constructors, which the sandbox never makes; call "+
 			"__wasm_call_ctors at the start of measure instead, as build.sh does", name)
 	}

@@ -219,7 +219,7 @@ func refusals() []refusal {
 	body := func(code ...byte) []byte { return w.WithMeasure(nil, code, w.End).Encode() }
 	minimal := w.Minimal().Encode()
 	reactor := w.Minimal()
-	reactor.Exports = append(reactor.Exports, w.Export{Name: "_initialize"})
+	reactor.Exports = append(reactor.Exports, w.Export{Name: reactorStart})
 
 	return []refusal{
 		{nil, "not a WebAssembly module"},
@@ -229,7 +229,7 @@ func refusals() []refusal {
 		{withTable(pointing, w.Measure), "function 5 -> a function pointer -> function 5"},
 		{withSection(w.Section{ID: profile.SectionImport, Content: printf}), `imports "fd_write\n"`},
 		{withSection(w.Section{ID: profile.SectionStart, Content: []byte{0}}), "start function"},
-		{reactor.Encode(), "expects a call of _initialize"},
+		{reactor.Encode(), "to run its constructors"},
 		{withTable(w.Minimal(), make([]int, maxPointers)...), "takes the addresses of"},
 		{withSection(w.Custom("linking", nil)), "object file"},
 		{withSection(w.Custom("lacre.module", []byte("other 1.0.0"))), "lacre.module is repeated"},

@@ -381,7 +381,7 @@ func TestExistingAlgorithmsMatchTheirReferences(t *testing.T) {
 			`--parameter relative_density=0.6`, " 12619.559715 m³"},
 	} {
 		f := folderWith(t, nil)
-		source := filepath.Join("../lower/testdata", c.name)
+		source := filepath.Join("..", "lower", "testdata", c.name)
 		files, err := os.ReadDir(source)
 		check(t, err)
 		for _, file := range files {
