@@ -35,6 +35,7 @@ tutorial: tutorial-short ## run the commands in all tutorials
 	docs/tutorials/founding.sh bin
 	docs/tutorials/notified-body.sh bin/lacre
 	docs/tutorials/your-own-instrument.sh bin/lacre
+	docs/tutorials/integrate.sh bin/lacre
 
 .PHONY: examples
 needs.examples := gcc libc6-dev libssl-dev openssl rustc libstd-rust-dev-wasm32 lld-19

@@ -30,7 +30,7 @@ type StateReader func(ctx context.Context, client ledgerv1.LedgerServiceClient,
 
 // Query describes where to read a roster, and how to verify it.
 type Query struct {
-	NetworkID digest.Digest
+	NetworkID digest.Digest // may be zero if Trust is set
 	Replicas  []string      // addresses
 	Pins      []string      // the keys, in hexadecimal, that the roster can look up; malformed ones are ignored
 	Timeout   time.Duration // how long a replica may make no progress
@@ -137,9 +137,11 @@ func (q Query) configurations(ctx context.Context, client ledgerv1.LedgerService
 		return nil, err
 	}
 	if q.Trust != nil {
-		if _, err := governance.Verify(listed, q.Trust); err != nil {
+		trusted, err := governance.Verify(listed, q.Trust)
+		if err != nil {
 			return nil, err
 		}
+		q.NetworkID = cmp.Or(q.NetworkID, trusted.NetworkID)
 	}
 	history, err := governance.VerifyFrom(listed, q.NetworkID)
 	if err != nil {
@@ -157,6 +159,7 @@ func (q Query) readFrom(ctx context.Context, o offer) (*Roster, error) {
 	defer cancel()
 	stalled := time.AfterFunc(q.Timeout, cancel)
 	defer stalled.Stop()
+	q.NetworkID = o.history.NetworkID
 	read := q.State
 	if read == nil {
 		read = q.readState

@@ -33,6 +33,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/notation"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/bookfile"
 	"github.com/lacre-metrology/lacre/internal/userdir"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/userfile"
@@ -41,8 +42,8 @@ import (
 // The files in a network directory, and in the directory of an organisation that has joined.
 const (
 	GenesisFile = "genesis"
-	TrustFile   = "trust"
-	BookFile    = "network.json"
+	TrustFile   = bookfile.TrustName
+	BookFile    = bookfile.Name
 	DraftFile   = "draft"
 	caDir       = "ca"
 )
@@ -92,20 +93,9 @@ func (b *Book) Node(id string) (Node, error) {
 
 // ReadBook reads the address book in dir. The error is fs.ErrNotExist if there is none.
 func ReadBook(dir string) (*Book, error) {
-	path := filepath.Join(dir, BookFile)
-	text, err := ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
 	b := new(Book)
-	if text, err = userfile.Text(text); err == nil { // operators edit addresses by hand
-		err = json.Unmarshal(text, b)
-	}
-	if err == nil { // a later release may add keys, but a repeated key would leave an old pin in force
-		err = userfile.JSON(text, new(any))
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+	if err := bookfile.Read(dir, b); err != nil {
+		return nil, err
 	}
 	return b, nil
 }

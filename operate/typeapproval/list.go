@@ -25,6 +25,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/modulefetch"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -90,8 +91,7 @@ func standing(listed *approvalv1.Approval, terms *approval.Approval, at time.Tim
 // the module too, but only after it had been disclosed. A module without an approval (terms is nil) is
 // offered to all endorsers, which refuse it and record the attempt.
 func MayHold(terms *approval.Approval, organisation string) bool {
-	return terms == nil || terms.Disclosure != approval.Withheld ||
-		slices.Contains(terms.Policy.Organisations(), organisation)
+	return modulefetch.MayHold(terms, organisation)
 }
 
 // Find returns the approval of a module, or nil if there is none.

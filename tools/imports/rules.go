@@ -14,7 +14,8 @@ var forwarders = map[string]string{"sandbox/audit": "audit"}
 
 // testsMayAlso lists imports that only a folder's tests may use, such as a network to test a tool against.
 var testsMayAlso = map[string][]string{
-	"audit": {"testbed"}, "operate": {"testbed"}, "cli": {"testbed", "cli/internal/command"},
+	"audit": {"testbed"}, "operate": {"testbed"}, "client": {"testbed"},
+	"cli": {"testbed", "cli/internal/command"},
 }
 
 // everyTestMay lists the helpers that the tests of any folder may import.
@@ -32,6 +33,10 @@ var mustNotReach = []struct{ from, to []string }{
 	{ // code that reads a ledger through its API links no replica
 		[]string{"services/public", "services/mirror"},
 		[]string{prefix + "services/ledger"},
+	},
+	{ // a program that calls the API links no node
+		[]string{"client"},
+		[]string{prefix + "services", "github.com/hashicorp/raft", "github.com/minio/minio-go", "go.etcd.io/bbolt"},
 	},
 	{ // the protocol between organisations knows no command line
 		[]string{"cli/internal/foldersync"},

@@ -22,6 +22,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/failover"
+	"github.com/lacre-metrology/lacre/internal/patient"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -216,7 +217,7 @@ func (t *Target) Dial(ctx context.Context, e Endpoint, o rpcclient.Options) (grp
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { _ = connection.Close() }) // Close fails only if it is called twice
-	return &patient{connection, e.Address, wait}, nil
+	return patient.Wrap(connection, e.Address, wait), nil
 }
 
 // Replica calls f with a client of the replicas.

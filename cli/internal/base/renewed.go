@@ -22,10 +22,7 @@ import (
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
-const (
-	rosterTimeout = 10 * time.Second // longest wait for a replica that makes no progress
-	rosterReuse   = 2 * time.Second  // how long the handshakes of a command share one roster
-)
+const rosterTimeout = 10 * time.Second // longest wait for a replica that makes no progress
 
 // Correct returns the nodes of a network with the TLS keys that the certified ledger registers, and separates those
 // that have ended. If no replica serves the ledger, it returns the nodes as they are.
@@ -65,33 +62,15 @@ func (t *Target) InForce(ctx context.Context, role recordv1.Role) ([]Endpoint, e
 // serverCheck accepts the pinned key, and the key with which the certified ledger has replaced it. The check runs
 // before the client presents its own key. The value of --spki is never replaced.
 func (t *Target) serverCheck(ctx context.Context, pinned identity.SPKI) identity.Check {
-	pin := identity.Pin(pinned)
 	if t.spki != "" && !t.fromBook {
-		return pin
+		return identity.Pin(pinned)
 	}
 	target := *t // handshakes run in the background
-	return func(presented identity.SPKI) error {
-		mismatch := pin(presented)
-		if mismatch == nil {
-			return nil
-		}
-		node, known := target.recentRoster(ctx).Holder(digest.Digest(pinned).String())
-		if known && !node.Ended && node.Key == presented {
-			return nil
-		}
-		return mismatch
-	}
+	return roster.Check(pinned, func() *roster.Roster { return target.recentRoster(ctx) })
 }
 
-// rosters has a *sharedRoster for each address book.
+// rosters has a *roster.Shared for each address book.
 var rosters sync.Map
-
-type sharedRoster struct {
-	// turn has an element during a read, so that concurrent handshakes need only one. It guards the other fields.
-	turn   chan struct{}
-	newest *roster.Roster
-	readAt time.Time
-}
 
 // recentRoster returns the newest roster that this process has read for the target, or nil if there is none.
 func (t *Target) recentRoster(ctx context.Context) *roster.Roster {
@@ -99,23 +78,9 @@ func (t *Target) recentRoster(ctx context.Context) *roster.Roster {
 	if err != nil {
 		return nil
 	}
-	empty := &sharedRoster{turn: make(chan struct{}, 1)}
-	stored, _ := rosters.LoadOrStore(fmt.Sprint(*network, t.Server, t.spki), empty)
-	shared := stored.(*sharedRoster) //nolint:errcheck // the only type stored.
-	shared.turn <- struct{}{}        // unlike a mutex, this lets simulated time pass
-	defer func() { <-shared.turn }()
-
-	if time.Since(shared.readAt) < rosterReuse {
-		return shared.newest
-	}
-	read, err := t.readRoster(ctx, network)
-	if err == nil && (shared.newest == nil || read.After(shared.newest.Position)) {
-		shared.newest = read
-	}
-	if ctx.Err() == nil {
-		shared.readAt = time.Now()
-	}
-	return shared.newest
+	stored, _ := rosters.LoadOrStore(fmt.Sprint(*network, t.Server, t.spki), roster.NewShared())
+	shared := stored.(*roster.Shared) //nolint:errcheck // the only type stored.
+	return shared.Recent(ctx, func() (*roster.Roster, error) { return t.readRoster(ctx, network) })
 }
 
 func (t *Target) readRoster(ctx context.Context, network *netdir.Network) (*roster.Roster, error) {

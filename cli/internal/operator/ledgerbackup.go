@@ -18,6 +18,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/patient"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/internal/sockets"
 	"github.com/lacre-metrology/lacre/operate/serviceconfig"
@@ -265,7 +266,7 @@ func (b *patientBody) explain(ended, err error) error {
 	}
 	e := &base.UnreachedError{Address: b.address, Waited: time.Since(b.began), Cause: err.Error()}
 	if dial := (*net.OpError)(nil); errors.As(err, &dial) && dial.Op == "dial" {
-		return base.UnreachedBy(e, &cause.Connection{Address: b.address, Step: cause.Dialling, Err: err})
+		return patient.UnreachedBy(e, &cause.Connection{Address: b.address, Step: cause.Dialling, Err: err})
 	}
 	return e
 }

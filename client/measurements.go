@@ -1,0 +1,112 @@
+package client
+
+import (
+	"context"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/lacre-metrology/lacre/audit/history"
+	"github.com/lacre-metrology/lacre/audit/measurements"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/record"
+)
+
+// Measurement is a certified measurement with its decoded values.
+type Measurement struct {
+	Meter      string
+	Counter    uint64    // the meter's own number; counters are certified out of order
+	Index      uint64    // position in the log
+	CapturedAt time.Time // by the meter's clock, in UTC
+
+	// Reading has the values. Its Assessment states whether they may be used, as far as the ledger showed when the
+	// measurement was read. A later statement can contest them.
+	receipt.Reading
+	// Record is the decoded leaf, with the digests of the raw vector and the evidence.
+	Record *receipt.Measurement `json:"-"`
+
+	// Cursor resumes after this measurement. Only Follow and FollowAll set it.
+	Cursor Cursor
+}
+
+func newMeasurement(index uint64, m *receipt.Measurement, reading *receipt.Reading) *Measurement {
+	return &Measurement{Meter: m.Sample.MeterID, Counter: m.Sample.Counter, Index: index,
+		CapturedAt: time.Unix(0, m.Sample.CapturedAtUnixNano).UTC(), Reading: *reading, Record: m}
+}
+
+// Measurements yields a meter's measurements that were captured from one time up to, and not including, another. A zero
+// time means no bound. They are in counter order, except after a change of replica. An error ends the sequence.
+//
+// Use it to reassess measurements, not to find new ones: an earlier capture can be certified later, and the replica
+// that answers can omit a measurement.
+func (c *Client) Measurements(ctx context.Context, meter string, from, until time.Time) iter.Seq2[*Measurement, error] {
+	return func(yield func(*Measurement, error) bool) {
+		options := measurements.Options{Meter: meter, RequireSettled: true, FromUnixNano: bound(from),
+			UntilUnixNano: bound(until)}
+		var have measurements.Counters
+		done := false
+		readFrom := func(v *view) (err error) {
+			options.Trust = v.history.Trust
+			options.Have = have
+			if options.Reveals, err = v.reveals(ctx); err != nil {
+				return err
+			}
+			if err := v.checkReadable(ctx, meter); err != nil {
+				return err
+			}
+			for row, err := range measurements.New(v, options).Rows(ctx) {
+				if err != nil {
+					return err
+				}
+				have = have.With(measurements.Span{First: row.Counter, Last: row.Counter})
+				if !yield(newMeasurement(row.Record, row.Measurement, &row.Reading), nil) {
+					break
+				}
+			}
+			done = true
+			return nil
+		}
+
+		for !done {
+			err := c.read(ctx, func(v *view) error {
+				before := have.Count()
+				return c.unlessProgress(ctx, readFrom(v), have.Count() > before)
+			})
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+		}
+	}
+}
+
+// unlessProgress returns err, or logs it and returns nil if the attempt made progress. Progress restarts the timeout.
+func (c *Client) unlessProgress(ctx context.Context, err error, progress bool) error {
+	if !progress || c.ended(ctx) != nil {
+		return err
+	}
+	c.warn(ctx, "a replica failed while it was read; continuing", err)
+	return nil
+}
+
+// bound converts a time to a bound of measurements.Options, in which 0 means none. It clamps the times that Unix
+// nanoseconds cannot represent.
+func bound(t time.Time) int64 {
+	if t.IsZero() {
+		return 0
+	}
+	return max(1, int64(t.Sub(time.Unix(0, 0))))
+}
+
+// reveals returns every reveal of a canary test. Without them, a replica could pass a test signal off as a measurement.
+func (v *view) reveals(ctx context.Context) ([]receipt.Stated, error) {
+	canaries := record.SubjectCanary("")
+	chronicle := history.NewChronicle(history.NoRecord, canaries)
+	s, err := v.state(ctx, chronicle)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(chronicle.On(canaries, s.Head().Height), func(st receipt.Stated) bool {
+		return st.Envelope.PayloadType != record.TypeCanaryReveal
+	}), nil
+}

@@ -1,0 +1,66 @@
+# shellcheck shell=bash
+# Source this file from NAME.sh to run the page NAME.md against a private network, and to check the output that the
+# page promises. The network keeps running until the script exits. $1 is the lacre binary.
+
+bin=$(dirname "$(realpath "${1:-bin/lacre}")")
+src=$(realpath "$(dirname "$0")/../..")
+page=$src/docs/tutorials/$(basename "$0" .sh).md
+# shellcheck source=testbed/drills/soon.bash
+. "$src/testbed/drills/soon.bash"
+work=$(mktemp -d)
+export PATH=$bin:$PATH
+cd "$work"
+dev=
+
+exec 3>&1 4>&2
+finish() {
+  status=$?
+  exec >&3 2>&4 # a command may have failed while the output was redirected
+  cat "$work/commands.out" || true
+  if [ -n "$dev" ] && kill -INT "$dev" 2>/dev/null; then # only what this script started
+    wait "$dev" || { echo "the network did not stop cleanly" >&2; [ "$status" -ne 0 ] || status=1; }
+  fi
+  if [ "$status" -eq 0 ]; then
+    rm -rf "$work"
+    echo "all checks passed"
+  else
+    echo "FAILED (exit $status); everything is kept in $work" >&2
+    tail -n 20 "$work/dev.log" >&2 || true
+  fi
+  exit "$status"
+}
+trap finish EXIT
+
+# Convert the page to a script: run its sh blocks, save its other blocks, and start the network where the reader does.
+awk -F '`' '
+  /^```$/ {if (language && language != "sh") print "END_OF_FILE"; language = ""}
+  language {print; next}
+  /^Save this as / {file = $2}
+  /^In a second terminal/ {print "start_network"}
+  /^```./ {language = $4; if (language != "sh") print "cat >" file " <<\\END_OF_FILE"}
+' "$page" >commands.sh
+
+start_network() {
+  lacre dev >"$work/dev.out" 2>"$work/dev.log" &
+  dev=$!
+  dev_ready "$dev" "$work/dev.out"
+  cp "$work/dev.out" . # for a page that keeps it
+}
+
+mkdir empty
+cd empty
+# shellcheck source=/dev/null
+. "$work/commands.sh" </dev/null >"$work/commands.out" 2>&1
+
+fail() {
+  echo "$1" >>"$work/commands.out" # finish prints it last
+  exit 1
+}
+
+# Check the output that the page promises.
+# shellcheck disable=SC2016 # the backquotes are Markdown.
+tr '\n' ' ' <"$page" | grep -oE 'The output has `[^`]*`( and `[^`]*`)?' |
+  awk -F '`' '{for (i = 2; i < NF; i += 2) print $i}' >"$work/promises"
+while read -r promise; do
+  grep -qwF "$promise" "$work/commands.out" || fail "the output lacks: $promise"
+done <"$work/promises"
