@@ -10,8 +10,12 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/measurements"
+	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/policy"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	"github.com/lacre-metrology/lacre/internal/testshort"
@@ -97,6 +101,52 @@ func TestListsAreProvenAndNeverGoBack(t *testing.T) {
 		checkError(t, err, reason.Malformed)
 	}
 	checkError(t, c.Install(t.Context(), []byte("not approved")), reason.UnknownAlgorithm)
+}
+
+func TestSubmitNeedsProof(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, statetest.Options{})
+	w.config.ApprovalServices = w.config.Replicas[:1]
+	var signed *envelope.Envelope
+	w.do(func(n *statetest.Network) { signed, _ = record.NewStatement(n.BrokenSeal("a", 1), statetest.Body()) })
+	_, err := w.open().Submit(t.Context(), signed)
+	checkError(t, err, "")
+	if !strings.Contains(err.Error(), "another record") {
+		t.Errorf("got %v, want the false index to be noticed", err)
+	}
+}
+
+func TestAWithheldModuleGoesOnlyToItsEndorsers(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, statetest.Options{})
+	var endorsers []statetest.Node
+	module := digest.Plain([]byte("withheld"))
+	w.do(func(n *statetest.Network) {
+		endorsers = n.Endorsers
+		terms := n.Terms()
+		terms.Module = module
+		terms.ModuleName = "other"
+		terms.Sequence = 1
+		terms.Predecessor = digest.Zero
+		terms.Disclosure = approval.Withheld
+		terms.Policy = policy.OutOf(2, policy.Organisation(endorsers[0].Organisation),
+			policy.Organisation(endorsers[2].Organisation))
+		n.Accept(n.SignApproval(terms, statetest.Body(), statetest.Maker()))
+	})
+	for _, e := range endorsers {
+		w.config.Endorsers = append(w.config.Endorsers, Node{e.ID, digest.Digest(w.ledger.TLS(t, e).SPKI()).String()})
+	}
+	w.publish()
+
+	c := w.open()
+	var got []recipient
+	w.must(c.read(t.Context(), func(v *view) (err error) {
+		got, err = c.recipients(t.Context(), v, module)
+		return err
+	}))
+	if len(got) != 2 || got[0].address != endorsers[0].ID || got[1].address != endorsers[2].ID {
+		t.Errorf("the recipients are %v, want the first and the third endorser", got)
+	}
 }
 
 func TestReceiptsAreVerified(t *testing.T) {

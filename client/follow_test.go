@@ -2,13 +2,17 @@ package client
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
+	"github.com/lacre-metrology/lacre/core/wire"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
@@ -214,6 +218,55 @@ func TestAnOldBundleCannotHideAnObjection(t *testing.T) {
 		w.publish()
 		if a := f.want(2).Assessment; a.Outcome != receipt.OutcomeContested {
 			w.Errorf("the outcome is %s, want contested", a.Outcome)
+		}
+	})
+}
+
+func TestFollowAllAppliesTheTableOfEachCapture(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, statetest.Options{})
+	for version := range 2 {
+		w.do(func(n *statetest.Network) {
+			n.Accept(n.Sign(n.Table("br"), statetest.Body()))
+			n.NowUnix += 600
+			if version == 0 {
+				w.meters["c"] = n.Register("c")
+				parameters := n.Parameters("c", (n.NowUnix+300)*statetest.Second)
+				parameters.NationalTable = "br"
+				n.Accept(n.Sign(parameters, statetest.Body()))
+				n.NowUnix += 600
+			}
+		})
+		w.do(func(n *statetest.Network) { n.Register(fmt.Sprint("other-", version)) }) // advances the ledger's time
+		w.certify(w.capture("c", 1)...)
+	}
+	w.publish()
+	f := followAll(w, w.open(), "")
+	for version := uint32(1); version <= 2; version++ {
+		if c := f.want(uint64(version)).Considered; c.Table == nil || c.Table.Version != version {
+			t.Errorf("got table %+v, want version %d", c.Table, version)
+		}
+	}
+}
+
+func TestAReplicaCannotHideThatAMeasurementIsATest(t *testing.T) {
+	bothWays(t, func(w *world, follow followFunc) {
+		c := w.capture("a", 2)
+		w.do(func(n *statetest.Network) {
+			expectation := wire.MustEncode(&recordv1.CanaryExpectation{Salt: make([]byte, 32),
+				Vectors: []*recordv1.CanaryVector{{MeterId: "a", Counter: 2, RawDigest: c[1].Sample.RawDigest[:],
+					Result: statetest.Result(0, 1, 2, 3)}}})
+			subject := record.SubjectCanary("test")
+			n.Accept(n.Sign(&recordv1.CanaryCommitment{Header: n.Header(subject), CanaryId: "test", NotifiedBody: "nb",
+				Commitment: state.CanaryCommitment(expectation).Bytes()}, statetest.Body()))
+			n.AcceptCaptures(c...)
+			n.Accept(n.Sign(&recordv1.CanaryReveal{Header: n.Header(subject), CanaryId: "test", NotifiedBody: "nb",
+				Expectation: expectation,
+				Verdicts:    []recordv1.CanaryVerdict{recordv1.CanaryVerdict_CANARY_VERDICT_MISMATCH}}, statetest.Body()))
+		})
+		w.publish() // these replicas do not mention the test in GetMeter
+		if a := follow(w, w.open(), "").want(1, 2).Assessment; a.Outcome != receipt.OutcomeCanary {
+			w.Errorf("the outcome is %s, want canary", a.Outcome)
 		}
 	})
 }

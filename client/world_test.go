@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"iter"
@@ -18,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
+	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/testwait"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -36,6 +38,7 @@ type world struct {
 
 func newWorld(t *testing.T, o statetest.Options) *world {
 	t.Helper()
+	o.RecordVersion = cmp.Or(o.RecordVersion, state.RecordVersion)
 	w := &world{T: t, ledger: ledgertest.New(t, o), meters: map[string]*statetest.Meter{}}
 	w.ledger.Do((*statetest.Network).Approve)
 	var network *statetest.Network
@@ -148,6 +151,16 @@ type replica struct {
 	polls     atomic.Int64
 }
 
+// approver is an approval service that claims to have recorded every statement as record 0.
+type approver struct {
+	approvalv1.UnimplementedApprovalServiceServer
+}
+
+func (approver) SubmitStatement(context.Context,
+	*approvalv1.SubmitStatementRequest) (*approvalv1.SubmitStatementResponse, error) {
+	return new(approvalv1.SubmitStatementResponse), nil
+}
+
 // serve starts a replica whose TLS key is derived from a name.
 func (w *world) serve(name string) *replica {
 	r := &replica{ledger: w.ledger.Backup(w)}
@@ -162,10 +175,12 @@ func (w *world) serve(name string) *replica {
 	w.must(err)
 	allow := rpcserver.Allow{}
 	allow.AllowService(&ledgerv1.LedgerService_ServiceDesc, identity.RolePublic)
+	allow.AllowService(&approvalv1.ApprovalService_ServiceDesc, identity.RolePublic)
 	server, err := rpcserver.New(rpcserver.Config{Listen: "127.0.0.1:0"},
 		rpcserver.Options{Node: key, Allow: allow, Logger: w.config.Logger})
 	w.must(err)
 	ledgerv1.RegisterLedgerServiceServer(server, r)
+	approvalv1.RegisterApprovalServiceServer(server, approver{})
 	spki := key.SPKI()
 	r.node = Node{Address: server.Addr().String(), SPKI: hex.EncodeToString(spki[:])}
 
@@ -232,7 +247,8 @@ func (r *replica) GetReceipt(_ context.Context,
 	if key.GetCounter() == r.hidden.Load() {
 		key.Counter++
 	}
-	return response, at(r.ledger, key, func(n *receipttest.Network, index uint64) { response.Receipt = n.Receipt(index) })
+	err := at(r.ledger, key, func(n *receipttest.Network, index uint64) { response.Receipt = n.Receipt(index) })
+	return response, err
 }
 
 func (r *replica) ListMeasuredValues(_ context.Context,
@@ -248,7 +264,8 @@ func (r *replica) ListMeasuredValues(_ context.Context,
 	return page, nil
 }
 
-func (r *replica) GetBundle(_ context.Context, request *ledgerv1.GetBundleRequest) (*ledgerv1.GetBundleResponse, error) {
+func (r *replica) GetBundle(_ context.Context,
+	request *ledgerv1.GetBundleRequest) (*ledgerv1.GetBundleResponse, error) {
 	source := r.bundles.Load()
 	if source == nil {
 		source = r.ledger

@@ -1,5 +1,14 @@
 // Package meter is the SDK for sensor units. It signs raw vectors, stores them in a durable outbox, sends them to
-// ingest gateways, and releases each sample only when its receipt verifies.
+// ingest gateways, and releases each sample only when its receipt verifies. A registered meter sends a capture like
+// this, with the error checks left out:
+//
+//	gateway := meter.Gateway{Address: "gateway.example:7400", Keys: []string{pinnedKey}}
+//	config, err := meter.LoadCurrent(ctx, "/var/lib/meter", "/etc/lacre/trust", nil, gateway)
+//	m, err := meter.Open(ctx, config)
+//	defer m.Close()
+//	err = m.AwaitBlock(ctx)
+//	ticket, err := m.Record(ctx, meter.Capture{Channels: channels, CapturedAt: time.Now()}) // signed and on disk
+//	receipt, err := m.Wait(ctx, ticket)                                                     // certified and verified
 //
 // Source: architecture, "The life of a measurement"; rules S2, S3, B3 and N2; WELMEC 7.2 T1 to T8, L7 and L8
 // as described in docs/welmec.md.
