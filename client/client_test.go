@@ -78,6 +78,7 @@ func TestListsAreProvenAndNeverGoBack(t *testing.T) {
 	w.do(func(n *statetest.Network) { n.Accept(n.Sign(n.BrokenSeal("b", 1), statetest.Body())) })
 	w.publish(w.replicas[0], w.replicas[3])
 	c := w.open()
+	checkError(t, c.Install(t.Context(), []byte("not approved")), reason.UnknownAlgorithm)
 	want := []Meter{{"a", state.MeterInService}, {"b", state.MeterBarred}}
 	for range 2 {
 		if meters, err := c.Meters(t.Context()); err != nil || !slices.Equal(meters, want) {
@@ -100,7 +101,19 @@ func TestListsAreProvenAndNeverGoBack(t *testing.T) {
 		_, err = c.Statements(t.Context(), subject)
 		checkError(t, err, reason.Malformed)
 	}
-	checkError(t, c.Install(t.Context(), []byte("not approved")), reason.UnknownAlgorithm)
+}
+
+func TestOneReplicaCannotKeepTheClientOnAnOldBlock(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, statetest.Options{})
+	w.do(func(n *statetest.Network) { n.Register("c") })
+	w.publish(w.replicas[1:]...)
+	c := w.open()
+	for call := range 5 { // the last call begins with the first replica again
+		if meters, err := c.Meters(t.Context()); err != nil || call > 0 && len(meters) != 3 {
+			t.Errorf("call %d returns %v, %v; want 3 meters", call, meters, err)
+		}
+	}
 }
 
 func TestSubmitNeedsProof(t *testing.T) {

@@ -21,19 +21,21 @@
 // accepts a node's renewed TLS key if the ledger registers it, and asks the next node when one fails or its answer does
 // not verify. The ledger has no addresses, so a program needs a new Config to use a new node.
 //
-// No node can forge or alter a result. A faulty one can delay any call, and can do the following:
+// No node can forge or alter a result. A faulty one can delay any call. A replica can also answer as of an older
+// certified block, and so hide later statements or a recovery that the client has not seen elsewhere. Each call begins
+// with the next replica, and only Follow and FollowAll accept a block before one that this client has read. Beyond
+// that, a faulty node can do the following:
 //
-//   - Place, Statements, Meters, Modules: answer as of an older certified block, though not one before a block that
-//     this client has read. As of that block, the answer is complete.
-//   - Receipt, Verify: nothing, unless it is the only replica that the client reaches. It can then hide a recovery
-//     that dropped the record.
-//   - Bundle: as Receipt, and omit later statements. Measurements gives the assessment.
-//   - FollowAll: assess a value as of an older block that contains it (see Assessment.AsOf), or make the outcome
-//     "unknown".
+//   - Place, Statements, Meters, Modules, Receipt, Verify: nothing. The lists are proven complete as of that block.
+//   - Bundle: omit later statements. Measurements gives the assessment.
+//   - FollowAll: turn an outcome into "unknown". Assessment.AsOf has the time up to which statements are known.
 //   - Follow: as FollowAll, and hide a measurement until another replica is asked.
 //   - Measurements: as FollowAll, and omit measurements unnoticed.
 //   - Submit: an approval service can refuse falsely. Success is proven.
 //   - Install: an endorser can accept the module and discard it.
+//
+// Below record version 5 the ledger has no register. Lists then replay all statements, and a replica can name an
+// outdated national table to Follow and Measurements.
 //
 // Nothing proves a refusal, such as NOT_FOUND. The client returns one only if no configured node gives an answer.
 package client

@@ -22,6 +22,9 @@ const pollEvery = 250 * time.Millisecond
 // It reads whole blocks and proves that they are the certified ledger. A replica therefore cannot omit, repeat, reorder
 // or alter a measurement; it can only delay it.
 //
+// Decoding takes one bundle for each meter, and another after any statement. The client keeps those of at most 8,192
+// meters.
+//
 // To process each measurement once across restarts, store its Cursor in the same transaction as its effect.
 //
 // While the replicas are unreachable or behind the cursor, FollowAll logs warnings and keeps trying. Any other error

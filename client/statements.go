@@ -20,6 +20,9 @@ import (
 // Place returns the position of the next statement on a subject, such as "meter/ID" or "algorithm/SHA-256". Package
 // statement needs it to draft that statement.
 func (c *Client) Place(ctx context.Context, subject string) (place statement.Place, err error) {
+	if err := checkSubject(subject); err != nil {
+		return place, err
+	}
 	err = c.read(ctx, func(v *view) error {
 		s, err := v.state(ctx)
 		if err != nil {
@@ -35,6 +38,18 @@ func (c *Client) Place(ctx context.Context, subject string) (place statement.Pla
 	})
 	return place, err
 }
+
+// checkSubject refuses a text that is not a subject.
+func checkSubject(subject string) error {
+	_, err := state.LastStatement(emptyState{}, subject)
+	return err
+}
+
+// emptyState is a state without any value.
+type emptyState struct{ state.View }
+
+// Get implements state.View.
+func (emptyState) Get([]byte) ([]byte, error) { return nil, nil }
 
 // Submit records a signed statement, and returns its index in the log once a replica has proven it. Submitting a
 // statement again returns the same index, so after an error that leaves the outcome unknown, repeat the call.
@@ -81,13 +96,13 @@ func (c *Client) proveStatement(ctx context.Context, index uint64, want digest.D
 
 // Statements returns every statement on a subject in ledger order.
 func (c *Client) Statements(ctx context.Context, subject string) (list []receipt.Stated, err error) {
+	if err := checkSubject(subject); err != nil {
+		return nil, err
+	}
 	err = c.read(ctx, func(v *view) error {
 		chronicle := history.NewChronicle(history.NoRecord, subject)
 		s, err := v.state(ctx, chronicle)
 		if err != nil {
-			return err
-		}
-		if _, err := state.LastStatement(s, subject); err != nil { // the chronicle ignores a malformed subject
 			return err
 		}
 		list = chronicle.On(subject, s.Head().Height)

@@ -32,8 +32,10 @@ type view struct {
 }
 
 // read calls f with one replica's view after another until it succeeds. No view is older than an earlier one, so a
-// program reads what it has submitted.
+// program reads what it has submitted. The next call begins with the next replica, so that none can keep the client on
+// an old block.
 func (c *Client) read(ctx context.Context, f func(*view) error) error {
+	defer c.replicas.ring.Add(1)
 	return c.ask(ctx, &c.replicas, untilTimeout, func(n *node) error {
 		known, floor := c.newest() // concurrent calls may raise the floor while the view is opened
 		v, err := c.view(ctx, n)

@@ -2,7 +2,7 @@
 // ingest gateways, and releases each sample only when its receipt verifies. A registered meter sends a capture like
 // this, with the error checks left out:
 //
-//	gateway := meter.Gateway{Address: "gateway.example:7400", Keys: []string{pinnedKey}}
+//	gateway := meter.Gateway{Address: "gateway.example:7421", Keys: []string{pinnedKey}}
 //	config, err := meter.LoadCurrent(ctx, "/var/lib/meter", "/etc/lacre/trust", nil, gateway)
 //	m, err := meter.Open(ctx, config)
 //	defer m.Close()

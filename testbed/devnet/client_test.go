@@ -38,7 +38,7 @@ import (
 // and one leaves the quorum.
 func TestAClientFollowsEveryMeasurementOnce(t *testing.T) {
 	testtier.Integration(t)
-	const perRound = 60
+	const perRound = 150
 	o := newOffice(t)
 	m := o.equip()
 	replicas := o.ByRole(recordv1.Role_ROLE_REPLICA)
