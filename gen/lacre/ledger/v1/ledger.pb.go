@@ -3073,7 +3073,7 @@ type ListMeasurementsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// meter_id names the meter.
 	MeterId string `protobuf:"bytes,1,opt,name=meter_id,json=meterId,proto3" json:"meter_id,omitempty"`
-	// from_counter is the first counter wanted.
+	// from_counter is the first counter wanted. It is not a cursor: see ListMeasuredValuesRequest.
 	FromCounter uint64 `protobuf:"varint,2,opt,name=from_counter,json=fromCounter,proto3" json:"from_counter,omitempty"`
 	// from_captured_at_unix_nano, if set, is the earliest capture time to include.
 	FromCapturedAtUnixNano int64 `protobuf:"varint,3,opt,name=from_captured_at_unix_nano,json=fromCapturedAtUnixNano,proto3" json:"from_captured_at_unix_nano,omitempty"`
@@ -3270,6 +3270,11 @@ func (x *ListedMeasurement) GetRecord() []byte {
 }
 
 // ListMeasuredValuesRequest asks for a page of a meter's measurements.
+//
+// A counter is not a cursor, and neither is a capture time or a page token. Counters are certified out of order, so a
+// caller that polls from its highest counter loses measurements. To poll safely, store the set of counters received,
+// and ask for every gap in that set as well as for the counters above it. A replica can omit measurements, so ask the
+// replicas in turn. See docs/reference/api.md, "Following measurements".
 type ListMeasuredValuesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// meter_id names the meter.
@@ -3454,7 +3459,8 @@ type MeasuredValues struct {
 	Values []*MeasuredValue `protobuf:"bytes,8,rep,name=values,proto3" json:"values,omitempty"`
 	// considered is the value that counts legally.
 	Considered *ConsideredValue `protobuf:"bytes,9,opt,name=considered,proto3" json:"considered,omitempty"`
-	// against lists objections stated after the measurement was recorded, such as a withdrawn approval.
+	// against lists objections stated after the measurement was recorded, such as a withdrawn approval. A value can be
+	// contested at any later time, so read it again before acting on it.
 	Against []string `protobuf:"bytes,10,rep,name=against,proto3" json:"against,omitempty"`
 	// standing_unknown is true if there may be further objections that this replica cannot determine.
 	StandingUnknown bool `protobuf:"varint,11,opt,name=standing_unknown,json=standingUnknown,proto3" json:"standing_unknown,omitempty"`

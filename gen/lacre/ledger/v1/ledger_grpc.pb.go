@@ -86,12 +86,13 @@ type LedgerServiceClient interface {
 	// has an inclusion proof. If the request gives a height, it may name several subjects, and the response also proves
 	// the block headers. Refusals: MALFORMED, NOT_FOUND, NOT_CERTIFIED.
 	ListStatements(ctx context.Context, in *ListStatementsRequest, opts ...grpc.CallOption) (*ListStatementsResponse, error)
-	// ListMeasurements pages through a meter's measurements by counter or capture time.
+	// ListMeasurements pages through a meter's measurements by counter or capture time. A counter is not a cursor.
 	// Refusals: MALFORMED, NOT_FOUND, PERMISSION_DENIED.
 	ListMeasurements(ctx context.Context, in *ListMeasurementsRequest, opts ...grpc.CallOption) (*ListMeasurementsResponse, error)
 	// ListMeasuredValues lists a meter's measurements in decoded form. Each value has the name and unit from the
 	// approval and a decimal representation. The response also has the considered value and, on request, receipts with
-	// which the caller can verify the figures. Refusals: MALFORMED, NOT_FOUND, PERMISSION_DENIED.
+	// which the caller can verify the figures. A counter is not a cursor, and a value can be contested later.
+	// Refusals: MALFORMED, NOT_FOUND, PERMISSION_DENIED.
 	ListMeasuredValues(ctx context.Context, in *ListMeasuredValuesRequest, opts ...grpc.CallOption) (*ListMeasuredValuesResponse, error)
 	// ListEvents lists the security events, without the signed samples that some events contain as evidence. If the
 	// request gives a height, the response has the events at the requested indices, with the records that the caller may
@@ -334,12 +335,13 @@ type LedgerServiceServer interface {
 	// has an inclusion proof. If the request gives a height, it may name several subjects, and the response also proves
 	// the block headers. Refusals: MALFORMED, NOT_FOUND, NOT_CERTIFIED.
 	ListStatements(context.Context, *ListStatementsRequest) (*ListStatementsResponse, error)
-	// ListMeasurements pages through a meter's measurements by counter or capture time.
+	// ListMeasurements pages through a meter's measurements by counter or capture time. A counter is not a cursor.
 	// Refusals: MALFORMED, NOT_FOUND, PERMISSION_DENIED.
 	ListMeasurements(context.Context, *ListMeasurementsRequest) (*ListMeasurementsResponse, error)
 	// ListMeasuredValues lists a meter's measurements in decoded form. Each value has the name and unit from the
 	// approval and a decimal representation. The response also has the considered value and, on request, receipts with
-	// which the caller can verify the figures. Refusals: MALFORMED, NOT_FOUND, PERMISSION_DENIED.
+	// which the caller can verify the figures. A counter is not a cursor, and a value can be contested later.
+	// Refusals: MALFORMED, NOT_FOUND, PERMISSION_DENIED.
 	ListMeasuredValues(context.Context, *ListMeasuredValuesRequest) (*ListMeasuredValuesResponse, error)
 	// ListEvents lists the security events, without the signed samples that some events contain as evidence. If the
 	// request gives a height, the response has the events at the requested indices, with the records that the caller may
