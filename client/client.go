@@ -46,7 +46,7 @@ type Config struct {
 	// anonymous, and may read only what is public.
 	KeyFile string
 
-	// Timeout limits the wait for one node's answer, and how long a call retries without progress. The default is 30 s.
+	// Timeout limits the wait for one node's answer, and how long a call retries without progress; 0 means 30 s.
 	Timeout time.Duration
 	// Logger receives a warning for each failure that the client works around. The default is slog.Default().
 	Logger *slog.Logger
@@ -100,7 +100,7 @@ func Open(ctx context.Context, config Config) (*Client, error) {
 	}
 	if config.KeyFile != "" {
 		if c.identity, err = identity.Load(config.KeyFile); err != nil {
-			return nil, fmt.Errorf("Config.KeyFile: %w", err)
+			return nil, fmt.Errorf("the key in Config.KeyFile: %w", err)
 		}
 	}
 
@@ -132,7 +132,7 @@ func (c *Client) Trust() *trust.Bundle {
 // complete returns the configuration with its defaults and the contents of Dir.
 func (c Config) complete() (Config, error) {
 	if c.Timeout < 0 {
-		return c, fmt.Errorf("Config.Timeout is %s, want 0 or more", c.Timeout)
+		return c, fmt.Errorf("the value of Config.Timeout is %s, want 0 or more", c.Timeout)
 	}
 	c.Timeout = cmp.Or(c.Timeout, defaultTimeout)
 	c.Logger = cmp.Or(c.Logger, slog.Default())
@@ -140,7 +140,7 @@ func (c Config) complete() (Config, error) {
 	if c.Dir != "" {
 		listed, err := readNodes(c.Dir)
 		if err != nil {
-			return c, fmt.Errorf("Config.Dir is not a usable network directory: %w", err)
+			return c, fmt.Errorf("the network directory in Config.Dir: %w", err)
 		}
 		c.Replicas = orListed(c.Replicas, listed[recordv1.Role_ROLE_REPLICA])
 		c.ApprovalServices = orListed(c.ApprovalServices, listed[recordv1.Role_ROLE_APPROVAL])

@@ -94,7 +94,8 @@ func TestListsAreProvenAndNeverGoBack(t *testing.T) {
 	if len(stated) != 2 || place.Sequence != 3 || place.Predecessor != stated[1].Envelope.Digest() {
 		t.Errorf("%d statements are followed by %+v", len(stated), place)
 	}
-	if modules, err := c.Modules(t.Context()); err != nil || len(modules) != 1 || modules[0].Standing != state.InForce {
+	modules, err := c.Modules(t.Context())
+	if err != nil || len(modules) != 1 || modules[0].Standing != state.InForce {
 		t.Errorf("the modules are %v, %v; want one in force", modules, err)
 	}
 	for _, subject := range []string{"b", "meter/", ""} {
@@ -212,7 +213,7 @@ func TestMeasurementsAreInCounterOrder(t *testing.T) {
 func FuzzCursor(f *testing.F) {
 	for _, p := range []position{
 		{Leaf: digest.Plain(nil), Index: 12, Height: 3},
-		{Leaf: digest.Plain(nil), Meter: "a", Counters: measurements.Counters{{First: 1, Last: 4}, {First: 7, Last: 7}}},
+		{Leaf: digest.Plain(nil), Counters: measurements.Counters{{First: 1, Last: 4}, {First: 7, Last: 7}}},
 		{Leaf: digest.Plain(nil), Meter: "a", Counters: measurements.Counters{{First: 7, Last: 4}}},
 	} {
 		cursor, _ := p.encode()

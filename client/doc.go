@@ -18,8 +18,8 @@
 // # Trust
 //
 // The client trusts only the trust bundle. It extends the bundle with the configurations that the ledger proves,
-// accepts a node's renewed TLS key if the ledger registers it, and asks the next node when one fails or its answer does
-// not verify. The ledger has no addresses, so a program needs a new Config to use a new node.
+// accepts a node's renewed TLS key if the ledger registers it, and asks the next node when one fails or its answer
+// does not verify. The ledger has no addresses, so a program needs a new Config to use a new node.
 //
 // No node can forge or alter a result. A faulty one can delay any call. A replica can also answer as of an older
 // certified block, and so hide later statements or a recovery that the client has not seen elsewhere. Each call begins

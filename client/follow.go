@@ -19,8 +19,8 @@ const pollEvery = 250 * time.Millisecond
 // FollowAll yields every measurement after a cursor exactly once, in ledger order, and then waits for more. If the
 // network restricts its readers, Config.KeyFile must have the key of an observer.
 //
-// It reads whole blocks and proves that they are the certified ledger. A replica therefore cannot omit, repeat, reorder
-// or alter a measurement; it can only delay it.
+// It reads whole blocks and proves that they are the certified ledger. A replica therefore cannot omit, repeat,
+// reorder or alter a measurement; it can only delay it.
 //
 // Decoding takes one bundle for each meter, and another after any statement. The client keeps those of at most 8,192
 // meters.

@@ -262,7 +262,8 @@ func TestAReplicaCannotHideThatAMeasurementIsATest(t *testing.T) {
 			n.AcceptCaptures(c...)
 			n.Accept(n.Sign(&recordv1.CanaryReveal{Header: n.Header(subject), CanaryId: "test", NotifiedBody: "nb",
 				Expectation: expectation,
-				Verdicts:    []recordv1.CanaryVerdict{recordv1.CanaryVerdict_CANARY_VERDICT_MISMATCH}}, statetest.Body()))
+				Verdicts:    []recordv1.CanaryVerdict{recordv1.CanaryVerdict_CANARY_VERDICT_MISMATCH}},
+				statetest.Body()))
 		})
 		w.publish() // these replicas do not mention the test in GetMeter
 		if a := follow(w, w.open(), "").want(1, 2).Assessment; a.Outcome != receipt.OutcomeCanary {

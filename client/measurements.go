@@ -34,12 +34,13 @@ func newMeasurement(index uint64, m *receipt.Measurement, reading *receipt.Readi
 		CapturedAt: time.Unix(0, m.Sample.CapturedAtUnixNano).UTC(), Reading: *reading, Record: m}
 }
 
-// Measurements yields a meter's measurements that were captured from one time up to, and not including, another. A zero
-// time means no bound. They are in counter order, except after a change of replica. An error ends the sequence.
+// Measurements yields a meter's measurements that were captured from one time up to, and not including, another. A
+// zero time means no bound. They are in counter order, except after a change of replica. An error ends the sequence.
 //
 // Use it to reassess measurements, not to find new ones: an earlier capture can be certified later, and the replica
 // that answers can omit a measurement.
-func (c *Client) Measurements(ctx context.Context, meter string, from, until time.Time) iter.Seq2[*Measurement, error] {
+func (c *Client) Measurements(ctx context.Context, meter string,
+	from, until time.Time) iter.Seq2[*Measurement, error] {
 	return func(yield func(*Measurement, error) bool) {
 		options := measurements.Options{Meter: meter, RequireSettled: true, FromUnixNano: bound(from),
 			UntilUnixNano: bound(until)}
@@ -98,7 +99,7 @@ func bound(t time.Time) int64 {
 	return max(1, int64(t.Sub(time.Unix(0, 0))))
 }
 
-// reveals returns every reveal of a canary test. Without them, a replica could pass a test signal off as a measurement.
+// reveals returns every reveal of a canary test. Without them, a replica could hide that a measurement is a test.
 func (v *view) reveals(ctx context.Context) ([]receipt.Stated, error) {
 	canaries := record.SubjectCanary("")
 	chronicle := history.NewChronicle(history.NoRecord, canaries)

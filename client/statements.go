@@ -119,7 +119,7 @@ type Meter struct {
 
 // Meters returns every registered meter, sorted by ID.
 func (c *Client) Meters(ctx context.Context) ([]Meter, error) {
-	return list(ctx, c, state.PrefixMeter, func(s state.View, id string, unixNano int64) (Meter, error) {
+	return listAll(ctx, c, state.PrefixMeter, func(s state.View, id string, unixNano int64) (Meter, error) {
 		meter, err := state.GetMeter(s, id)
 		if err != nil {
 			return Meter{}, err
@@ -136,7 +136,7 @@ type Module struct {
 
 // Modules returns every module that has or had an approval, sorted by digest.
 func (c *Client) Modules(ctx context.Context) ([]Module, error) {
-	return list(ctx, c, state.PrefixAlgorithm, func(s state.View, id string, unixNano int64) (Module, error) {
+	return listAll(ctx, c, state.PrefixAlgorithm, func(s state.View, id string, unixNano int64) (Module, error) {
 		module, err := digest.Parse(id)
 		if err != nil {
 			return Module{}, err
@@ -160,8 +160,8 @@ func moduleAt(s state.View, module digest.Digest, unixNano int64) (Module, error
 	return Module{Approval: terms, Standing: state.AlgorithmStanding(algorithm, terms, unixNano)}, nil
 }
 
-// list describes every entry of the register under a prefix.
-func list[T any](ctx context.Context, c *Client, prefix string,
+// listAll describes every entry of the register under a prefix.
+func listAll[T any](ctx context.Context, c *Client, prefix string,
 	describe func(s state.View, id string, unixNano int64) (T, error)) ([]T, error) {
 	var all []T
 	err := c.read(ctx, func(v *view) error {

@@ -195,7 +195,7 @@ func (w *world) serve(name string) *replica {
 	return r
 }
 
-var deniedErr = reason.New(reason.PermissionDenied, "only observers may read")
+var errDenied = reason.New(reason.PermissionDenied, "only observers may read")
 
 func (r *replica) onBlock(b *ledgerv1.StreamBlocksResponse) error {
 	at := slices.IndexFunc(b.GetLeaves(), func(l *ledgerv1.Leaf) bool {
@@ -203,7 +203,7 @@ func (r *replica) onBlock(b *ledgerv1.StreamBlocksResponse) error {
 		return err == nil
 	})
 	if at >= 0 && r.denies.Load() {
-		return deniedErr
+		return errDenied
 	}
 	if at >= 0 && r.dropsLeaf.Load() {
 		b.Leaves = slices.Delete(b.Leaves, at, at+1)
@@ -214,7 +214,7 @@ func (r *replica) onBlock(b *ledgerv1.StreamBlocksResponse) error {
 func (r *replica) ListMeasurements(ctx context.Context,
 	request *ledgerv1.ListMeasurementsRequest) (*ledgerv1.ListMeasurementsResponse, error) {
 	if r.denies.Load() {
-		return nil, deniedErr
+		return nil, errDenied
 	}
 	page, err := r.Replica.ListMeasurements(ctx, request)
 	if err != nil {
