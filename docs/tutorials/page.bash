@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # Source this file from NAME.sh to run the page NAME.md against a private network, and to check the output that the
 # page promises. The network keeps running until the script exits. $1 is the lacre binary.
+set -euo pipefail
 
 bin=$(dirname "$(realpath "${1:-bin/lacre}")")
 src=$(realpath "$(dirname "$0")/../..")
