@@ -29,6 +29,8 @@ func measureCost(b *testing.B, compiled []byte, in abi.Input) {
 	input, err := abi.EncodeInput(in)
 	check(b, err)
 	lowered := mustLower(b, compiled).Binary
+	compiler := sandbox.Config{CrossCheck: sandbox.CrossCheckNever}
+	interpreter := sandbox.Config{InterpreterOnly: true}
 	var fuel uint64
 	forms := []struct {
 		unit  string
@@ -37,8 +39,8 @@ func measureCost(b *testing.B, compiled []byte, in abi.Input) {
 	}{
 		{unit: "native-ms", run: withoutFuel(b, compiled, input)},
 		{unit: "lowered-ms", run: withoutFuel(b, lowered, input)},
-		{unit: "sandbox-ms", run: inSandbox(b, sandbox.Config{CrossCheck: sandbox.CrossCheckNever}, lowered, input, &fuel)},
-		{unit: "interpreter-ms", run: inSandbox(b, sandbox.Config{InterpreterOnly: true}, lowered, input, &fuel)},
+		{unit: "sandbox-ms", run: inSandbox(b, compiler, lowered, input, &fuel)},
+		{unit: "interpreter-ms", run: inSandbox(b, interpreter, lowered, input, &fuel)},
 	}
 	for _, form := range forms {
 		form.run() // the sandbox compiles on the first long call
@@ -121,7 +123,11 @@ func radarSignal() abi.Input {
 	for i := range signal {
 		signal[i] = int16(2000*math.Sin(2*math.Pi*dopplerHz*float64(i)/rateHz) + 500*noise.NormFloat64())
 	}
-	return abi.Input{SampleRateMillihertz: 1000 * rateHz, Parameters: []int64{24125, 0, 130}, Samples: [][]int16{signal}}
+	return abi.Input{
+		SampleRateMillihertz: 1000 * rateHz,
+		Parameters:           []int64{24125, 0, 130},
+		Samples:              [][]int16{signal},
+	}
 }
 
 // gasReadings returns a quarter of an hour at 60 bar and 8.5 °C.

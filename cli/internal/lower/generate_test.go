@@ -179,7 +179,8 @@ func (g *generator) constant(t byte) []byte {
 func (g *generator) address() []byte { return w.I32Const(g.Int32N(dataBytes)) }
 
 func (g *generator) store(t byte, value []byte) []byte {
-	return w.Cat(g.address(), value, withoutPayload(t, firstScratch+rank(t)), w.Store(stores[rank(t)], 0, g.Uint32N(200)))
+	return w.Cat(g.address(), value, withoutPayload(t, firstScratch+rank(t)),
+		w.Store(stores[rank(t)], 0, g.Uint32N(200)))
 }
 
 func (g *generator) statements(depth int) []byte {

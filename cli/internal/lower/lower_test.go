@@ -63,7 +63,7 @@ func compare(t *testing.T, name string, compiled []byte) outcome {
 	before := interpret(t, compiled)
 	after := interpret(t, mustLower(t, compiled).Binary)
 	if before != after {
-		t.Fatalf("%s:\nbefore lowering: trapped %t, result %d, memory %x\nafter lowering:  trapped %t, result %d, memory %x",
+		t.Fatalf("%s:\nbefore: trapped %t, result %d, memory %x\nafter:  trapped %t, result %d, memory %x",
 			name, before.trapped, before.result, before.memory, after.trapped, after.result, after.memory)
 	}
 	return before
@@ -234,7 +234,7 @@ func refusals() []refusal {
 		{withSection(w.Custom("linking", nil)), "object file"},
 		{withSection(w.Custom("lacre.module", []byte("other 1.0.0"))), "lacre.module is repeated"},
 		{withSection(w.Section{ID: profile.SectionData, Content: []byte{1, 1, 0}}), "passive segment"},
-		{withSection(w.Section{ID: profile.SectionData, Content: make([]byte, maxSectionBytes+1)}), "bytes of code or data"},
+		{withSection(w.Section{ID: profile.SectionData, Content: make([]byte, maxSectionBytes+1)}), "code or data"},
 		{named(body(0xfd, 0), "vector"), `instruction 0xfd in "vector" needs an extension`},
 		{body(0xfc, 0x8a, 0x02, 0, 0), "needs an extension"},
 		{body(0x20, 1), "local 1 does not exist"},

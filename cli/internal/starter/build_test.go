@@ -295,8 +295,8 @@ static i32 run(void) {
 	const nan, heap = "a NaN, an infinity", "the heap was exhausted"
 	for i, want := range []string{nan, nan, nan, nan, heap, heap, heap, "an assert failed", "function pointer"} {
 		f.write("one.csv", "7\n")
-		output, _ := f.try(fmt.Sprintf(`lacre module run entry.wasm --schema schema.json --recording one.csv --rate 1 `+
-			`--scale 1 --parameter "pulse_volume=0.00%d mL" --parameter "uncertainty=0 %%"`, i+1))
+		output, _ := f.try(fmt.Sprintf(`lacre module run entry.wasm --schema schema.json --recording one.csv `+
+			`--rate 1 --scale 1 --parameter "pulse_volume=0.00%d mL" --parameter "uncertainty=0 %%"`, i+1))
 		if !strings.Contains(output, "EXECUTION_FAILED") || !strings.Contains(output, want) {
 			t.Errorf("case %d: want a trap with %q, got:\n%s", i+1, want, output)
 		}

@@ -8,7 +8,7 @@ int lacre_check_heap(int code) __asm__("lacre_check_heap");
 
 #ifdef LACRE_RUNTIME_SOURCE
 #pragma clang diagnostic ignored "-Wunused-parameter"
-#define TRAP(name, ...)                                                                                                \
+#define TRAP(name, ...) \
   __attribute__((weak)) void name(__VA_ARGS__) { __builtin_trap(); }
 
 // The libraries' versions of these functions print a message, which a module cannot do.
@@ -20,8 +20,8 @@ TRAP(_ZNSt3__222__libcpp_verbose_abortEPKcz, const char *format, ...)
 TRAP(__ubsan_handle_float_cast_overflow_minimal_abort, void)
 
 // The C library's versions of these functions cast without that check.
-#define ROUND_TO(integer, name, real, rounding)                                                                        \
-  real rounding(real);                                                                                                 \
+#define ROUND_TO(integer, name, real, rounding) \
+  real rounding(real); \
   __attribute__((weak)) integer name(real x) { return (integer)rounding(x); }
 ROUND_TO(long, lround, double, round)
 ROUND_TO(long, lroundf, float, roundf)
@@ -50,11 +50,11 @@ static void *watch(void *allocated, _Bool wanted) {
 void *__real_malloc(size_t size);
 void *__real_calloc(size_t count, size_t size);
 void *__real_realloc(void *old, size_t size);
-void *__real_aligned_alloc(size_t alignment, size_t size);
+void *__real_aligned_alloc(size_t align, size_t size);
 void *__wrap_malloc(size_t size) { return watch(__real_malloc(size), size); }
 void *__wrap_calloc(size_t count, size_t size) { return watch(__real_calloc(count, size), count && size); }
 void *__wrap_realloc(void *old, size_t size) { return watch(__real_realloc(old, size), size); }
-void *__wrap_aligned_alloc(size_t alignment, size_t size) { return watch(__real_aligned_alloc(alignment, size), size); }
+void *__wrap_aligned_alloc(size_t align, size_t size) { return watch(__real_aligned_alloc(align, size), size); }
 
 int lacre_check_heap(int code) {
   if (code == 0 && heap_exhausted)
