@@ -99,7 +99,7 @@ func (t *Fitting) Measuring(a *App, schema *approval.Schema) ([]int64, error) {
 		t.Warnings = append(t.Warnings, question.Text)
 	}
 	if _, module := instrument.For(schema.Definition()); module.TimingWarning != nil {
-		if text := module.TimingWarning(values, 2, Millihertz(t.Recording.Options.RateHz)); text != "" {
+		if text := module.TimingWarning(values, 2, t.Recording.highestRate()); text != "" {
 			a.Say("warning: %s", text)
 			t.Warnings = append(t.Warnings, text)
 		}

@@ -85,6 +85,19 @@ func (r *RecordingFlags) HasRate() bool {
 	return r.Options.RateHz > 0 || r.Options.RateHz == 0 && r.onlyWAV()
 }
 
+// highestRate returns --rate or, without it, the highest rate that a recording states, in millihertz.
+func (r *RecordingFlags) highestRate() uint64 {
+	if r.Options.RateHz != 0 {
+		return Millihertz(r.Options.RateHz)
+	}
+	var highest uint64
+	for _, file := range r.Files {
+		rate, _ := labtest.StatedRate(file) // reading the recording reports the error
+		highest = max(highest, rate)
+	}
+	return highest
+}
+
 // ExpectRate sets the rate that WAV files must state, unless --rate is given.
 func (r *RecordingFlags) ExpectRate(millihertz uint64) {
 	if r.Options.RateHz == 0 && r.onlyWAV() {
