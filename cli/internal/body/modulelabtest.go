@@ -133,7 +133,11 @@ func printLabTest(a *base.App, result *labtest.Result, fits *fit.Report) error {
 	}{Report: fits, Verdict: result.Verdict.Verdict(), TypeTest: result.Report}
 	text := result.Text()
 	if result.Comparison != nil {
-		text = pointsText(result.Comparison) + "\n" + text
+		points := pointsText(result.Comparison)
+		for _, warning := range result.Comparison.Warnings {
+			points += "warning: " + warning + "\n"
+		}
+		text = points + "\n" + text
 	}
 	if result.Verdict == labtest.AccuracyNotTested {
 		printed.Verdict = receipt.Verified // everything that was asked for passed

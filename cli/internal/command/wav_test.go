@@ -21,6 +21,9 @@ func TestWAVRecordingsFromTheTypeTestToItsRerun(t *testing.T) {
 	for file, content := range map[string]string{
 		"m.wasm":        string(module.Encode()),
 		"s.json":        `{"parameters": [], "values": [{"name": "x", "unit": "V", "scale": 0}], "refusals": []}`,
+		"refusing.json": `{"values": [{"name": "x", "unit": "V"}], "refusals": [{"code": 1, "name": "NOISY"}]}`,
+		"noted.csv":     "file,reference (V)\na,1234\nrun 2,not measured\n",
+		"new/run 2.wav": wavtest.PCM(1, 10, 16, 1, 5),
 		"lab/a.wav":     wavtest.PCM(1, 10, 16, 1234, 5),
 		"lab/b.WAV":     wavtest.PCM(1, 20, 16, -77, 5),
 		"lab/table.csv": "file,reference (V)\na,1234\nb,-77\n",
@@ -28,6 +31,7 @@ func TestWAVRecordingsFromTheTypeTestToItsRerun(t *testing.T) {
 		"old/a.csv":     "1234\n5\n",
 		"old/a.wav":     "not read",
 		"old/b.csv":     "-77\n5\n",
+		"loops.wav":     wavtest.PCM(2, 1000, 16, 1, 2, 3, 4),
 	} {
 		if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 			t.Fatal(err)
@@ -53,11 +57,15 @@ func TestWAVRecordingsFromTheTypeTestToItsRerun(t *testing.T) {
 		{run + "lab/a.wav --recording old/a.csv --rate 10", base.ExitUsage, "give --scale"},
 		{run + "deep.bin", base.ExitFailed, "give --wide"},
 		{run + "deep.bin --wide", base.ExitOK, " 99 V"},
+		{"module run speed --parameter channel_spacing=2m --parameter channel_delay=5ms --recording loops.wav",
+			base.ExitOK, "sample period is only 1000 us"},
 		{"meter compare --module m.wasm lab" + against, base.ExitOK, "2 passed"},
 		{"module test m.wasm old --rate 10 --scale 1" + against, base.ExitOK, "a.wav are left out"},
 		{"module test m.wasm lab --rate 10" + against, base.ExitFailed, "states a rate of 20 Hz"},
 		{"module test m.wasm lab --out r.json --fuel-limit 300000000" + against, base.ExitOK,
 			"for the approval: --fuel-limit 300000000"},
+		{"module test m.wasm new lab/a.wav --schema refusing.json --reference noted.csv --permissible 1% " +
+			"--uncertainty 0", base.ExitOK, "warning: Line 3 names a recording"},
 		{"key new k.pem", base.ExitOK, ""},
 		{"approval draft --network-id " + strings.Repeat("1", 64) + " --module m.wasm --schema s.json --recording " +
 			"lab/a.wav --fuel-limit 300000000 --manufacturer-key k.pem --test-report r.json --out a.json",

@@ -93,12 +93,13 @@ func Recordings(ctx context.Context, t *Table, b Bench, o Options) (*Report, err
 			return nil, err
 		}
 	}
-	l.restoreFooter(demanded, keys)
+	warnings := l.restoreFooter(demanded, keys)
 	rows, err := l.references(&o)
 	if err != nil {
 		return nil, err
 	}
 	report := newReport(l, &o, f)
+	report.Warnings = warnings
 	if err := l.readDemandsAndValues(&o, f, demanded, rows, report); err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/internal/nearest"
 )
 
 // A Demand is a row that names a refusal in place of a reference value.
@@ -71,19 +72,37 @@ func (d demands) refusal(r row) string {
 	return ""
 }
 
+// resembles reports whether words may be a misspelling of one of the schema's refusals.
+func (d demands) resembles(words string) bool {
+	const longest = 200 // bounds the work on a long note
+	return len(words) <= longest && nearest.Name(words, d.names) != ""
+}
+
 // restoreFooter returns rows to the body that were taken for notes because they have no number, such as
-// "reverse flow.csv,REVERSE_FLOW". Each of them is either a demand or an error. keys are those of the recordings.
-func (l *layout) restoreFooter(d demands, keys []string) {
+// "reverse flow.csv,REVERSE_FLOW". Each of them is a demand, or an error if the refusal is misspelt. keys are those of
+// the recordings.
+//
+// Any other note on a recording, such as "truck 1.csv,not measured", stays in the footer as in release 0.5.0, and gets
+// a warning.
+func (l *layout) restoreFooter(d demands, keys []string) (warnings []string) {
 	table := *l.Table
 	table.remarks = slices.Clone(table.remarks)
 	l.Table = &table
+
 	for _, note := range l.footer {
+		words := d.words(note.row)
 		files := named(keys, note.cell(l.key.index).Text)
-		if d.refusal(note.row) != "" || files.from < files.to && d.words(note.row) != "" {
+		onRecording := words != "" && files.from < files.to
+		switch {
+		case d.refusal(note.row) != "", onRecording && d.resembles(words):
 			l.body = append(l.body, note.row)
 			l.remarks = slices.DeleteFunc(l.remarks, func(remark string) bool { return remark == note.remark })
+		case onRecording && len(d.names) > 0:
+			warnings = append(warnings, fmt.Sprintf("Line %d names a recording but was not judged, because %.60q is "+
+				"neither a value nor one of the refusals %s.", note.line, words, quoted(d.names)))
 		}
 	}
+	return warnings
 }
 
 // readDemandsAndValues is like readValues for a table in which rows may demand refusals.
@@ -109,7 +128,7 @@ func (l *layout) readDemandsAndValues(o *Options, f approval.Field, d demands, l
 	faults, _ := errors.AsType[FaultsError](err)
 	for _, fault := range faults {
 		at := slices.IndexFunc(values.body, func(r row) bool { return r.line == fault.Line })
-		if len(d.names) > 0 && d.words(values.body[at]) != "" && fault.Column == d.column.index+1 {
+		if at >= 0 && len(d.names) > 0 && d.words(values.body[at]) != "" && fault.Column == d.column.index+1 {
 			fault.Reason += "; to demand a refusal, write one of " + quoted(d.names)
 		}
 	}

@@ -204,7 +204,11 @@ func compare(s *submission) (string, error) {
 		v.add(string(p.Verdict), "", p.Measurement, p.Reference, p.Measured, p.Error, p.Uncertainty, p.Permissible)
 	}
 	for _, d := range report.Refusals {
-		v.add(string(d.Verdict), "", d.Measurement, d.Refusal, d.Result, "", "", "")
+		if d.Verdict == comparison.Inconclusive { // the result is the kind of an omission
+			v.add(d.Result, "", d.Measurement, d.Refusal, "", "", "", "")
+		} else {
+			v.add(string(d.Verdict), "", d.Measurement, d.Refusal, d.Result, "", "", "")
+		}
 	}
 	for _, o := range report.Omissions {
 		v.add(o.Kind, o.Cause, cmp.Or(o.Measurement, o.Key), o.Reference, "", "", "", "")

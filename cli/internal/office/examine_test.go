@@ -5,14 +5,18 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/measurements/measurementstest"
+	"github.com/lacre-metrology/lacre/cli/internal/comparison"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	wasm "github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )
 
 // scales is a network that has only a fake replica.
@@ -25,17 +29,22 @@ func (n scales) Replica(ctx context.Context, call func(context.Context, ledgerv1
 	return call(ctx, n.replica)
 }
 
-// The scale reads 6 kg too much, and its national table deducts 7 kg.
-func TestExaminerChoosesTheLimit(t *testing.T) {
-	replica := measurementstest.Scales(t)
-	o, err := Listen(t.Context(), "", Config{Inbox: t.TempDir(), Desk: drafting.Desk{Network: scales{replica: replica}},
-		Trust: func(context.Context) (*trust.Bundle, error) { return replica.N.Trust(), nil }})
+// serve starts an office without a running network.
+func serve(t *testing.T, c Config) *examiner {
+	o, err := Listen(t.Context(), "", c)
 	check(t, err)
 	server := &httptest.Server{Listener: o.listener,
 		Config: &http.Server{Handler: o.guard(o.routes()), ReadHeaderTimeout: time.Minute}}
 	server.Start()
-	defer server.Close()
-	e := &examiner{Office: o, t: t}
+	t.Cleanup(server.Close)
+	return &examiner{Office: o, t: t}
+}
+
+// The scale reads 6 kg too much, and its national table deducts 7 kg.
+func TestExaminerChoosesTheLimit(t *testing.T) {
+	replica := measurementstest.Scales(t)
+	e := serve(t, Config{Inbox: t.TempDir(), Desk: drafting.Desk{Network: scales{replica: replica}},
+		Trust: func(context.Context) (*trust.Bundle, error) { return replica.N.Trust(), nil }})
 	compared := func(want string, limit ...string) answer {
 		t.Helper()
 		return e.do(want, "form/compare",
@@ -57,6 +66,36 @@ func TestExaminerChoosesTheLimit(t *testing.T) {
 	e.do("Tarefas", "tasks?lang=pt-BR")
 	passed = compared("Aprovado · erro médio +6,0 kg", "deduction=on")
 	e.do("O erro admissível é o desconto da tabela nacional", passed.path)
+}
+
+func TestDemandedRefusalsAreShown(t *testing.T) {
+	schema := &approval.Schema{Values: []approval.Field{{Name: "mass", Unit: "kg"}},
+		Refusals: []approval.Refusal{{Code: 1, Name: "UNSTABLE"}, {Code: 2, Name: "OVERLOAD"}}}
+	const store32 = 0x36
+	unstable := wasm.WithMeasure(nil, wasm.I32Const(wasm.OutputPtr), wasm.I32Const(1), wasm.Store(store32, 0, 0),
+		wasm.I32Const(8), wasm.End).Encode()
+	recordings := func(ctx context.Context, table *comparison.Table, _ string, files, _ []string,
+		options comparison.Options) (*comparison.Report, error) {
+		bench := comparison.Bench{Module: unstable, Schema: schema, FuelLimit: 1000, RateMillihertz: 1000,
+			Files: files, Read: func(string, uint64) ([][]int16, error) { return [][]int16{{1}}, nil }}
+		return comparison.Recordings(ctx, table, bench, options)
+	}
+	e := serve(t, Config{Inbox: t.TempDir(), Recordings: recordings,
+		Desk: drafting.Desk{Network: scales{replica: measurementstest.Scales(t)}}})
+
+	const table = "file,reference (kg)\na,UNSTABLE\nb,OVERLOAD\nc,OVERLOAD\ntruck 1,not measured\n"
+	page := e.do("Of 3 demanded refusals, 1 passed, 1 failed, 1 not judged.", "form/compare-recordings",
+		"built-in=speed", "permissible=1%", "reference@table.csv="+table,
+		"recordings@a.csv=1", "recordings@b.csv=1", "recordings@truck 1.csv=1")
+	text := strings.Join(strings.Fields(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(page.body, " ")), " ")
+	for _, row := range []string{"a.csv UNSTABLE UNSTABLE Passed", "b.csv OVERLOAD UNSTABLE Failed",
+		"c OVERLOAD Unpaired"} {
+		if !strings.Contains(text, row) {
+			t.Errorf("no row %q in: %s", row, text)
+		}
+	}
+	e.do("Recusas exigidas: 3.", page.path+"?lang=pt-BR")
+	e.do("A linha 5 cita uma gravação", page.path)
 }
 
 func TestRivalOffsetsAreInPortuguese(t *testing.T) {
