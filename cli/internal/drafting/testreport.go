@@ -60,6 +60,10 @@ func (c *ReportCheck) checkFuel(found labtest.Finding, terms *approval.Approval)
 			c.Findings = append(c.Findings, fmt.Sprintf("the report does not show how long a recording the fuel "+
 				"limit of %d allows", limit))
 		}
+	case longest.Fuel <= limit && found.Exhausted != nil:
+		c.Objections = append(c.Objections, fmt.Sprintf("the fuel limit of %d may be too low for a long recording: "+
+			"an input of %s ran out of the type test's fuel; repeat the test with more", limit,
+			found.Exhausted.Length()))
 	case longest.Fuel <= limit:
 		c.Findings = append(c.Findings, fmt.Sprintf("the fuel limit of %d covers the longest tested input: %s "+
 			"used %d", limit, longest.Length(), longest.Fuel))

@@ -23,12 +23,16 @@ func TestFuelLimitIsComparedWithTheTestedInputs(t *testing.T) {
 		{labtest.Finding{Longest: long}, 250, 1, "beyond about 1500 samples per channel (150 s)"},
 		{labtest.Finding{Longest: long, Costliest: costly}, 1999, 1, "20 samples per channel (2 s) used 2000"},
 		{labtest.Finding{Longest: long, Costliest: costly}, 2000, 0, "covers"},
+		{labtest.Finding{Longest: costly, Exhausted: long}, 8000, 1, "6000 samples per channel (600 s) ran out of"},
 	} {
 		var got ReportCheck
 		got.checkFuel(c.found, &approval.Approval{FuelLimit: c.limit})
 		text := strings.Join(append(got.Findings, got.Objections...), "\n")
 		if len(got.Objections) != c.objections || !strings.Contains(text, c.want) {
 			t.Errorf("limit %d: got %+v, want %d objections and %q", c.limit, got, c.objections, c.want)
+		}
+		if c.found.Exhausted != nil && strings.Contains(text, "covers") {
+			t.Errorf("the limit is said to cover an input that ran out of fuel: %s", text)
 		}
 	}
 }

@@ -51,6 +51,7 @@ type Finding struct {
 	Report    *Report
 	Longest   *Run // the longest input that gave a value, if any
 	Costliest *Run // the recording that used the most fuel, if any
+	Exhausted *Run // the shortest extreme input that ran out of fuel, if any
 }
 
 // Classify returns what a document states about the module of an approval. It does not run the module, and does not
@@ -79,7 +80,7 @@ func (r *Report) classify(terms *approval.Approval) Finding {
 		return Finding{Class: Failed, Detail: "the report's verdict does not follow from its own results"}
 	}
 	return Finding{Class: r.Verdict, Detail: "the report states that " + r.conclusion(), Report: r,
-		Longest: longest(r.runs()), Costliest: costliest(r.recorded())}
+		Longest: longest(r.runs()), Costliest: costliest(r.recorded()), Exhausted: r.exhausted()}
 }
 
 // UnjudgedInvalidValue returns a run that the first format counts as measured, although a new test would fail on its
@@ -113,6 +114,9 @@ func (r *Report) conclusion() string {
 		text = "the test was inconclusive, so the module has not passed"
 	default:
 		text = "not all criteria were met"
+	}
+	if r.Criteria.Extremes == pass && r.exhausted() != nil {
+		text += "; the longest extreme inputs ran out of fuel, so they may hide a trap"
 	}
 	if r.Criteria.Engines == notCompared {
 		text += "; the engines were not compared"

@@ -141,6 +141,15 @@ func longest(runs []Run) *Run {
 	}))
 }
 
+// exhausted returns the shortest extreme input that ran out of fuel, or nil.
+func (r *Report) exhausted() *Run {
+	runs := having(r.Extremes, outOfFuel)
+	if len(runs) == 0 {
+		return nil
+	}
+	return &runs[0]
+}
+
 // costliest returns the completed run that used the most fuel, or nil.
 func costliest(runs []Run) *Run {
 	runs = having(runs, measured, refused)

@@ -15,6 +15,10 @@ const (
 	maxChannels = 16
 	maxSamples  = 128 << 10 // per channel
 
+	// padding is the number of samples at the end of its capacity that a module may refuse, because a C structure is
+	// padded to 8 bytes.
+	padding = 3
+
 	// extremeFuel is the least fuel for an extreme input. With a tight limit, a long input would end before a trap,
 	// and its cost would stay unknown.
 	extremeFuel = 200_000_000
@@ -99,8 +103,7 @@ func (e extreme) apply(seed signal) signal {
 
 // planExtremes returns the extreme inputs for a recording's channels and length, shortest first.
 func planExtremes(channels, recorded, capacity int) []extreme {
-	// A C structure is padded to 8 bytes, so a module may refuse the last three samples of its capacity.
-	lengths := []int{3, recorded, capacity - 3, capacity}
+	lengths := []int{3, recorded, capacity - padding, capacity}
 	for length := 1; length < capacity; length *= 2 {
 		lengths = append(lengths, length)
 	}

@@ -89,11 +89,36 @@ func TestRulesOfTheSecondFormat(t *testing.T) {
 }
 
 func TestAMisspeltRefusalIsAnError(t *testing.T) {
-	for _, row := range []string{"a,TEMPRATURE", "a,temperature", "too hot,TEMPRATURE", "too hot.csv,too hot"} {
-		test := newTest(t, nil, "b,200\n"+row+"\n")
+	for _, rows := range []string{
+		"b,200\na,TEMPRATURE\n",
+		"b,200\na,temperature\n",
+		"b,200\na,not measured\n",
+		"b,200\ntoo hot,TEMPRATURE\n",
+		"b,200\ntoo hot.csv,malformed input\n",
+		"too hot,TEMPRATURE\nb,200\n",
+	} {
+		test := newTest(t, nil, rows)
 		addRecording(t, test, "too hot.csv", tooHot)
 		if _, err := test.Run(t.Context()); err == nil || !strings.Contains(err.Error(), `"TEMPERATURE"`) {
-			t.Errorf("%s: %v", row, err)
+			t.Errorf("%q: %v", rows, err)
+		}
+	}
+}
+
+// Release 0.5.0 left these rows out as footers, and the tests passed.
+func TestANoteOnARecordingStaysAFooter(t *testing.T) {
+	for row, warnings := range map[string]int{
+		"too hot.csv,not measured": 1,
+		"too hot,OVERHEATED":       1,
+		"too hot.csv":              0,
+		"checked by,the examiner":  0,
+	} {
+		test := newTest(t, nil, goodRows+row+"\n")
+		addRecording(t, test, "too hot.csv", tooHot)
+		result, _ := run(t, test)
+		if result.Verdict != Passed || result.Format != format || len(result.Comparison.Warnings) != warnings {
+			t.Errorf("%s: %s in %s, with the warnings %q", row, result.Verdict, result.Format,
+				result.Comparison.Warnings)
 		}
 	}
 }
@@ -156,6 +181,34 @@ func TestTheProposedFuelLimitAllowsARerun(t *testing.T) {
 			Extremes: []Run{{Outcome: measured, Fuel: c.used}}}}
 		if got := r.ProposedFuelLimit(); got != c.want || r.ExceedsFuel(got) || (r.FuelNote() != "") != c.note {
 			t.Errorf("%+v: got %d and %q", c, got, r.FuelNote())
+		}
+	}
+}
+
+func TestAPassStatesWhatItDoesNotShowAboutLongInputs(t *testing.T) {
+	// Fuel is charged for the no-ops, which take no time.
+	endless := wasm.Block(opLoop, wasm.Void, bytes.Repeat([]byte{0x01}, 5000), wasm.Idx(opBranch, 0))
+	const opAbove = 0x4b
+	for _, c := range []struct {
+		name      string
+		fault     []byte
+		exhausted bool
+		note      string
+	}{
+		{"all lengths", nil, false, ""},
+		{"padding refused", when(sampleCount, opAbove, gaugeCapacity-3, answer(1)), false, ""},
+		{"long inputs refused", when(sampleCount, opAbove, 32, answer(1)), false, "longer than 32 samples"},
+		{"long inputs costly", when(sampleCount, opAbove, 32, endless), true, "ran out at 47 samples"},
+	} {
+		test := newTest(t, c.fault, goodRows)
+		result, file := run(t, test)
+		if note := result.FuelNote(); !strings.Contains(note, c.note) || (note == "") != (c.note == "") {
+			t.Errorf("%s: the note is %q, want %q", c.name, note, c.note)
+		}
+
+		finding := Classify(file, termsOf(test))
+		if finding.Class != Passed || strings.Contains(finding.Detail, "ran out of fuel") != c.exhausted {
+			t.Errorf("%s: %s: %s", c.name, finding.Class, finding.Detail)
 		}
 	}
 }

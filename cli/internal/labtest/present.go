@@ -192,13 +192,29 @@ func (r *Report) sufficientFuel() uint64 {
 	return fit.FuelLimit([]fit.Result{{Fuel: costliest(r.runs()).Fuel}})
 }
 
-// FuelNote explains a proposed fuel limit that is higher than the module needs. Otherwise it returns "".
+// FuelNote explains why the proposed fuel limit may be too low for a long recording, or why it is higher than the
+// module needs. Otherwise it returns "".
 func (r *Result) FuelNote() string {
-	if limit := r.ProposedFuelLimit(); limit == 0 || limit == r.sufficientFuel() {
+	limit := r.ProposedFuelLimit()
+	if limit == 0 {
 		return ""
 	}
-	return fmt.Sprintf("A rerun needs an approval with the fuel limit of this test. To approve less, repeat the test "+
-		"with --fuel-limit %d.", r.sufficientFuel())
+	if run := r.exhausted(); run != nil {
+		return fmt.Sprintf("The proposed fuel limit may be too low for a long recording, because the test's fuel ran "+
+			"out at %s. Repeat the test with a higher --fuel-limit, or build with a smaller SAMPLES.", run.Length())
+	}
+
+	var notes []string
+	long := longest(r.runs())
+	if capacity := r.Extremes[len(r.Extremes)-1].Samples; long.Samples < capacity-padding {
+		notes = append(notes, fmt.Sprintf("No input longer than %s gave a value, so the proposed fuel limit may be "+
+			"too low for a longer recording.", long.Length()))
+	}
+	if limit != r.sufficientFuel() {
+		notes = append(notes, fmt.Sprintf("A rerun needs an approval with the fuel limit of this test. To approve "+
+			"less, repeat the test with --fuel-limit %d.", r.sufficientFuel()))
+	}
+	return strings.Join(notes, " ")
 }
 
 // An Outline has the criteria of a test by their status, and the statements on fuel.
@@ -214,7 +230,7 @@ func (r *Result) Outline() Outline {
 	outline := Outline{Fuel: r.fuel()}
 	for _, l := range r.lines() {
 		text := fmt.Sprintf("%s (%s): %s", l.Name, l.Status, l.Found)
-		exhausted := l.Name == extremesName && len(having(r.Extremes, outOfFuel)) > 0
+		exhausted := l.Name == extremesName && r.exhausted() != nil
 		switch {
 		case l.Status == words(fail):
 			outline.Failed = append(outline.Failed, text)

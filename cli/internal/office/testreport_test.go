@@ -144,12 +144,13 @@ func TestFindingsOnRefusalsValuesAndRerunsAreInPortuguese(t *testing.T) {
 		Setup:      labtest.Setup{FuelLimit: 1e9},
 		Accuracy:   &labtest.Accuracy{Points: []comparison.Point{{Verdict: comparison.Pass}}},
 		Refusals:   []comparison.Demand{{Verdict: comparison.Pass}},
-		Recordings: []labtest.Recording{{Run: run}}, Extremes: []labtest.Run{run}}
+		Recordings: []labtest.Recording{{Run: run}},
+		Extremes:   []labtest.Run{run, {Outcome: "out_of_fuel", Samples: 9, RateMillihertz: 1000}}}
 	file, err := report.JSON()
 	check(t, err)
 
 	checked := drafting.CheckTestReport(file, &approval.Approval{FuelLimit: 1000})
-	if len(checked.Objections) != 2 || !strings.Contains(checked.Findings[0], "every demanded refusal") {
+	if len(checked.Objections) != 3 || !strings.Contains(checked.Findings[0], "every demanded refusal") {
 		t.Errorf("got %q", checked)
 	}
 	for _, text := range slices.Concat(checked.Findings, checked.Objections) {

@@ -117,6 +117,9 @@ func checkFuel(r *typeapproval.Verification, report *testReport, limit uint64) {
 	case longest.Fuel > limit:
 		r.Add(step, receipt.Verified, "no recording needs more than %d, but the longest tested input, %s, needs %d "+
 			"and would get no value", limit, longest.Length(), longest.Fuel)
+	case report.Exhausted != nil:
+		r.Add(step, receipt.Verified, "no recording needs more than %d, but an input of %s ran out of the test's "+
+			"fuel and may get no value", limit, report.Exhausted.Length())
 	default:
 		r.Add(step, receipt.Verified, "%d covers the longest tested input, %s, which needs %d", limit,
 			longest.Length(), longest.Fuel)
