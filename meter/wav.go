@@ -66,8 +66,9 @@ func checkWAV(file *wav.File, options ImportOptions) error {
 	case options.Units != nil:
 		return errors.New("a WAV file has counts, not volts and amperes")
 	case file.Bits > 16 && !options.Wide && !scaled:
-		return fmt.Errorf("it has %d-bit samples, but a channel has 16 bits, and none are dropped: give --wide if the "+
-			"module reads wide counts, or --scale 0.00390625 (1/256) if the file holds padded 16-bit counts", file.Bits)
+		return fmt.Errorf("it has %d-bit samples, but a channel has 16 bits, and none are dropped: give --wide if "+
+			"the module reads wide counts, or --scale 0.00390625 (1/256) if the file holds padded 16-bit counts",
+			file.Bits)
 	}
 	return nil
 }

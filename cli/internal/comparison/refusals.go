@@ -25,7 +25,8 @@ func (d Demand) String() string {
 	if d.Verdict == Inconclusive {
 		found = "the row is " + d.Result
 	}
-	return fmt.Sprintf("%s: line %d, %s: must be refused as %s; %s", d.Verdict, d.Line, d.Measurement, d.Refusal, found)
+	return fmt.Sprintf("%s: line %d, %s: must be refused as %s; %s", d.Verdict, d.Line, d.Measurement, d.Refusal,
+		found)
 }
 
 // demands finds the rows of a table that demand a refusal. The zero value finds none.
