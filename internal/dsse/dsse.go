@@ -12,6 +12,8 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -33,7 +35,7 @@ type Signature struct {
 }
 
 // Parse parses an envelope in any form that DSSE allows, and leaves its signatures unchanged. The caller must limit
-// the size of value. The error is that of envelope.Parse.
+// the size of value. The error matches envelope.ErrMalformed.
 func Parse(value []byte) (*envelope.Envelope, error) {
 	e, err := envelope.Parse(value)
 	if err == nil {
@@ -43,6 +45,9 @@ func Parse(value []byte) (*envelope.Envelope, error) {
 	if json.Unmarshal(value, &f) != nil || f.PayloadType == "" || len(f.Signatures) == 0 ||
 		len(f.Signatures) > envelope.MaxSignatures {
 		return nil, err
+	}
+	if errors.Is(json.Unmarshal(value, new(members)), errRepeated) {
+		return nil, fmt.Errorf("%w: %w", envelope.ErrMalformed, errRepeated)
 	}
 	payload, ok := anyBase64(f.Payload)
 	if !ok || len(payload) == 0 || len(payload) > envelope.MaxPayload {
@@ -57,6 +62,29 @@ func Parse(value []byte) (*envelope.Envelope, error) {
 		other.Signatures = append(other.Signatures, envelope.Signature{KeyID: s.KeyID, Sig: sig})
 	}
 	return other, nil
+}
+
+var errRepeated = errors.New("a member appears twice, so other programs may read another statement")
+
+// members is a Form that fails to decode if a member is repeated. Package json ignores case and takes the last one.
+type members struct {
+	PayloadType once[string] `json:"payloadType"`
+	Payload     once[string] `json:"payload"`
+	Signatures  once[[]struct {
+		KeyID once[string] `json:"keyid"`
+		Sig   once[string] `json:"sig"`
+	}] `json:"signatures"`
+}
+
+// once is a member of type T that may be decoded only once.
+type once[T any] struct{ seen bool }
+
+func (o *once[T]) UnmarshalJSON(value []byte) error {
+	if o.seen {
+		return errRepeated
+	}
+	o.seen = true
+	return json.Unmarshal(value, new(T))
 }
 
 func anyBase64(text string) ([]byte, bool) {

@@ -18,8 +18,8 @@ func ReadAny(path string) (*envelope.Envelope, error) { return read(path, ParseA
 
 // ParseAny parses an envelope in the ledger's canonical form or in any other form that DSSE allows: either
 // base64 alphabet, optional padding, unknown or reordered members, and arbitrary or missing key IDs. It
-// leaves the signatures unchanged; Recognise converts them to the ledger's form. The error is that of
-// envelope.Parse.
+// leaves the signatures unchanged; Recognise converts them to the ledger's form. It refuses a repeated
+// member. The error matches envelope.ErrMalformed.
 func ParseAny(value []byte) (*envelope.Envelope, error) { return dsse.Parse(value) }
 
 // Recognise converts each signature made by one of the keys to the ledger's form: it sets the key ID and,

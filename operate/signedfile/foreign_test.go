@@ -123,6 +123,29 @@ func TestDSSEExample(t *testing.T) {
 	}
 }
 
+// Other programs may take the first of two members, or ignore one in another case, and so show another statement.
+func TestParseAnyRefusesRepeatedMembers(t *testing.T) {
+	const file = `{"payloadType":"x","payload":"AA==","signatures":[{"keyid":"a","sig":"AA=="}]}`
+	for _, repeated := range []string{
+		`"payloadType":"y","payloadType"`,
+		`"payload":"AQ==","payload"`,
+		`"Payload":"AQ==","payload"`,
+		`"p\u0061yload":null,"payload"`,
+		`"signatures":[],"signatures"`,
+		`"keyId":"b","keyid"`,
+		`"ſig":"AQ==","sig"`,
+	} {
+		_, member, _ := strings.Cut(repeated, ",")
+		ambiguous := strings.Replace(file, member, repeated, 1)
+		if _, err := ParseAny([]byte(ambiguous)); !errors.Is(err, envelope.ErrMalformed) {
+			t.Errorf("%s: got %v", ambiguous, err)
+		}
+	}
+	if _, err := ParseAny([]byte(strings.Replace(file, "keyid", "keyId", 1))); err != nil {
+		t.Errorf("one member in another case: %v", err)
+	}
+}
+
 // No signature of a file is lost, and what is recognised verifies.
 func FuzzParseAny(f *testing.F) {
 	e, keys := both(f)
