@@ -67,7 +67,12 @@ func (s *sender) beatIfMissed(ctx context.Context, client ingestv1.IngestService
 	case s.idle.time.IsZero() || signs != s.idle.signs:
 		s.idle = idleSince{time: now, signs: signs}
 	case interval > 0 && now.Sub(s.idle.time) >= interval:
-		_ = s.beatOnce(ctx, client) // the next interval or session tries again
+		select {
+		case answer := <-s.demands: // the ledger would refuse a second heartbeat as too soon
+			answer <- s.beatOnce(ctx, client)
+		default:
+			_ = s.beatOnce(ctx, client) // the next interval or session tries again
+		}
 	}
 }
 

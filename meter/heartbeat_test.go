@@ -251,3 +251,24 @@ func TestShortSessionsStillSendHeartbeats(t *testing.T) {
 		}
 	}
 }
+
+// The ledger would refuse a second heartbeat as TOO_SOON, and Meter.Heartbeat would return that refusal.
+func TestAMissedHeartbeatAnswersAWaitingCall(t *testing.T) {
+	n := newNotary(t)
+	c := configOf(t, n, startGateway(t, n))
+	c.Heartbeat = time.Hour
+	m := openMeter(t, c)
+	must(t, m.AwaitBlock(t.Context()))
+	sessions := newSender(m, m.sender.timing)
+	gateway := &pulses{got: make(chan []byte, 8)}
+	sessions.beatIfMissed(t.Context(), gateway, captureTime)
+
+	answer := make(chan error, 1)
+	sessions.demands = make(chan chan<- error, 1)
+	sessions.demands <- answer
+	sessions.beatIfMissed(t.Context(), gateway, captureTime.Add(2*time.Hour))
+	if len(gateway.got) != 1 || len(answer) != 1 {
+		t.Fatalf("%d heartbeats and %d answers, want one of each", len(gateway.got), len(answer))
+	}
+	must(t, <-answer)
+}
