@@ -11,7 +11,11 @@ import (
 	"math/big"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -19,8 +23,10 @@ import (
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/dsse"
+	"github.com/lacre-metrology/lacre/platform/ledgertest"
 )
 
 // respell returns a canonical file with changed signatures or members, in the canonical order of members.
@@ -42,6 +48,11 @@ func withoutKeyIDs(f *dsse.Form) {
 	for i := range f.Signatures {
 		f.Signatures[i].KeyID = ""
 	}
+}
+
+func withHighS(sig []byte) []byte {
+	high := new(big.Int).Sub(elliptic.P256().Params().N, new(big.Int).SetBytes(sig[32:]))
+	return slices.Concat(sig[:32], high.FillBytes(make([]byte, 32)))
 }
 
 // spellings returns the forms in which other tools write a file. If p256 made a signature, some forms re-encode it.
@@ -88,11 +99,8 @@ func spellings(t *testing.T, canonical []byte, p256 signature.Key) map[string][]
 				f.Signatures[i].KeyID = fmt.Sprintf("%064x", i+1)
 			}
 		}),
-		"ASN.1": reencoded(signature.ToDER),
-		"high s": reencoded(func(sig []byte) []byte {
-			high := new(big.Int).Sub(elliptic.P256().Params().N, new(big.Int).SetBytes(sig[32:]))
-			return slices.Concat(sig[:32], high.FillBytes(make([]byte, 32)))
-		}),
+		"ASN.1":  reencoded(signature.ToDER),
+		"high s": respell(t, reencoded(withHighS), withoutKeyIDs),
 	}
 }
 
@@ -179,6 +187,8 @@ func TestOtherSpellingsGainNothing(t *testing.T) {
 	})
 	spacedType := respell(t, good, func(f *dsse.Form) { f.PayloadType += " " })
 	padded := slices.Concat(good, bytes.Repeat([]byte(" "), envelope.MaxEncoded))
+	twoPayloads := slices.Concat([]byte(`{"payload":"e30=",`), good[1:])
+	otherCase := bytes.Replace(twoPayloads, []byte(`","payload"`), []byte(`","Payload"`), 1)
 	before := len(b.ledger.Leaves())
 	for name, c := range map[string]struct {
 		file []byte
@@ -191,6 +201,8 @@ func TestOtherSpellingsGainNothing(t *testing.T) {
 		"no signature":               {respell(t, good, func(f *dsse.Form) { f.Signatures = nil }), reason.Malformed},
 		"a type with a space":        {spacedType, reason.Malformed},
 		"two envelopes":              {slices.Concat(good, good), reason.Malformed},
+		"two payloads":               {twoPayloads, reason.Malformed},
+		"payload and Payload":        {otherCase, reason.Malformed},
 		"too much white space":       {padded, reason.Malformed},
 	} {
 		if _, err := b.submit(c.file); reason.Of(err) != c.want {
@@ -202,5 +214,69 @@ func TestOtherSpellingsGainNothing(t *testing.T) {
 	}
 	if after := len(b.ledger.Leaves()); after != before {
 		t.Errorf("%d leaves were stored", after-before)
+	}
+}
+
+// benchWithProofs returns a bench whose replica calls the function before it proves keys of the register.
+func benchWithProofs(t *testing.T, prove func() error) *bench {
+	t.Helper()
+	return benchAt(t, state.RegisterSince, func(r *ledgertest.Replica) {
+		r.OnRegisterProof = func(asked *ledgerv1.GetRegisterProofRequest, _ *ledgerv1.GetRegisterProofResponse) error {
+			if len(asked.GetRanges()) == 0 { // the follower asks for the height
+				return nil
+			}
+			return prove()
+		}
+	})
+}
+
+func TestUsualStatementsNeedNoProof(t *testing.T) {
+	var proofs atomic.Int32
+	b := benchWithProofs(t, func() error {
+		proofs.Add(1)
+		return nil
+	})
+	registrations := b.registrations(2)
+	rollover, _ := b.rollover("m")
+
+	proofs.Store(0)
+	response, err := b.submitAll(false, registrations[0], respell(t, registrations[1], withoutKeyIDs), rollover)
+	if err != nil || proofs.Load() != 0 {
+		t.Fatalf("%d proofs, %v", proofs.Load(), err)
+	}
+	for i, o := range response.GetOutcomes() {
+		if o.GetReason() != "" {
+			t.Errorf("statement %d: %v", i, o)
+		}
+	}
+}
+
+func TestAMissingProofAffectsOnlyTheStatementThatNeedsIt(t *testing.T) {
+	var down atomic.Bool
+	b := benchWithProofs(t, func() error {
+		if down.Load() {
+			return status.Error(codes.Unavailable, "down")
+		}
+		return nil
+	})
+	registration := b.registrations(1)[0]
+	rollover, _ := b.rollover("m")
+	rollover = respell(t, rollover, withoutKeyIDs)
+
+	down.Store(true)
+	response, err := b.submitAll(false, rollover, registration)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if o := response.GetOutcomes(); o[0].GetReason() != string(reason.NotReady) || o[1].GetReason() != "" {
+		t.Errorf("got %v, want only the first to be NOT_READY", o)
+	}
+	if _, err := b.submit(rollover); reason.Of(err) != reason.NotReady {
+		t.Errorf("alone: %v", err)
+	}
+
+	down.Store(false)
+	if _, err := b.submit(rollover); err != nil {
+		t.Errorf("with proofs: %v", err)
 	}
 }

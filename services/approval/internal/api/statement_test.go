@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
 
 // registration returns a canonical file, the same without a key ID, and the key that signed both.
@@ -29,22 +30,48 @@ func registration(t testing.TB) (canonical, anonymous []byte, key signature.Key)
 	return canonical, bytes.Replace(canonical, []byte(key.ID()), nil, 1), key
 }
 
+// A batch with one signer needs one trial for each statement, however many keys may sign.
 func TestVerificationsAreLimited(t *testing.T) {
-	_, anonymous, key := registration(t)
-	trials := 1
-	for _, want := range []reason.Reason{"", reason.TooLarge} {
-		st, err := parse(anonymous)
+	canonical, anonymous, key := registration(t)
+	other, err := signature.KeyOf(signature.Ed25519, statetest.Key("other").Public())
+	if err != nil {
+		t.Fatal(err)
+	}
+	search := signerSearch{trials: 3}
+	for i, c := range []struct {
+		file []byte
+		want reason.Reason
+	}{{anonymous, ""}, {anonymous, ""}, {anonymous, reason.TooLarge}, {canonical, ""}} {
+		st, err := parse(c.file)
 		if err != nil {
 			t.Fatal(err)
 		}
-		st.recognise([]signature.Key{key}, &trials)
+		search.convert(st, []signature.Key{other, key})
 		var got reason.Reason
-		if st.unrecognised != nil {
-			got = st.unrecognised.Reason
+		if st.unconverted != nil {
+			got = st.unconverted.Reason
 		}
-		if got != want || (st.Check() == nil) != (want == "") {
-			t.Errorf("got %q and %v, want %q", got, st.Check(), want)
+		if got != c.want || (st.Check() == nil) != (c.want == "") {
+			t.Errorf("statement %d: got %q and %v, want %q", i+1, got, st.Check(), c.want)
 		}
+	}
+}
+
+// Earlier releases refused a canonical envelope with an unknown key ID as NOT_AUTHORISED.
+func TestAWellFormedEnvelopeKeepsTheLedgersReason(t *testing.T) {
+	canonical, _, _ := registration(t)
+	other, err := signature.KeyOf(signature.Ed25519, statetest.Key("other").Public())
+	if err != nil {
+		t.Fatal(err)
+	}
+	st, err := parse(canonical)
+	if err != nil {
+		t.Fatal(err)
+	}
+	new(signerSearch).convert(st, []signature.Key{other}) // no trials are left
+	refused := st.refusal(&ledgerv1.RecordOutcome{Reason: string(reason.NotAuthorised)})
+	if refused.Reason != reason.NotAuthorised || !strings.Contains(refused.Detail, "fewer statements") {
+		t.Errorf("got %v", refused)
 	}
 }
 
@@ -61,28 +88,24 @@ func FuzzStatement(f *testing.F) {
 		st, err := parse(file)
 		strict, strictErr := envelope.Parse(file)
 		if err != nil {
-			if strictErr == nil || reason.Of(err) != reason.Malformed {
+			if strictErr == nil && len(file) < record.MaxBytes || reason.Of(err) == "" {
 				t.Fatalf("refused with %v, and by envelope.Parse with %v", err, strictErr)
 			}
 			return
 		}
-		named := st.names(keys)
-		if trials := maxTrials; !named {
-			st.recognise(keys, &trials)
-		}
-		leaf, err := st.leaf()
-		if err != nil {
-			return // too large for a record
-		}
+		statement := st.Digest()
+		named := len(st.Signatures) == 1 && st.names(key)
+		search := signerSearch{trials: maxTrials}
+		search.convert(st, keys)
 
-		r, err := record.Parse(leaf)
+		r, err := record.Parse(st.leaf)
 		if err != nil {
 			t.Fatal(err)
 		}
 		sent := record.ToEnvelope(r.GetStatement())
 		encoded, err := sent.Encode()
-		if err != nil || sent.Digest() != st.Digest() {
-			t.Fatalf("statement %s became %s, %v", st.Digest(), sent.Digest(), err)
+		if err != nil || sent.Digest() != statement {
+			t.Fatalf("statement %s became %s, %v", statement, sent.Digest(), err)
 		}
 		if strictErr == nil && (strict.Digest() != sent.Digest() || named && !bytes.Equal(encoded, file)) {
 			t.Fatalf("a canonical file became %s", encoded)

@@ -43,19 +43,13 @@ func (s *Server) SubmitStatement(ctx context.Context,
 		return nil, rpcserver.Overloaded("statements in progress", retryDelay)
 	}
 	defer s.submitting.Release(1)
-	if err := s.convert(ctx, []*statement{st}); err != nil {
-		return nil, err
-	}
-	leaf, err := st.leaf()
-	if err != nil {
-		return nil, err
-	}
+	s.convert(ctx, []*statement{st})
 
 	var response *ledgerv1.SubmitResponse
 	if request.GetDryRun() {
-		response, err = s.rehearse(ctx, [][]byte{leaf})
+		response, err = s.rehearse(ctx, [][]byte{st.leaf})
 	} else {
-		response, err = s.submit(ctx, &ledgerv1.SubmitRequest{Records: [][]byte{leaf}})
+		response, err = s.submit(ctx, &ledgerv1.SubmitRequest{Records: [][]byte{st.leaf}})
 	}
 	if err != nil {
 		return nil, err
@@ -82,21 +76,8 @@ func (s *Server) SubmitStatements(ctx context.Context,
 	if err != nil {
 		return nil, err
 	}
-	if err := s.convert(ctx, statements); err != nil {
-		return nil, err
-	}
-
-	var leaves [][]byte
-	var sent []*statement
-	for _, st := range statements {
-		leaf, err := st.leaf()
-		if err != nil {
-			refuseUnsent(st.outcome, err)
-			continue
-		}
-		leaves = append(leaves, leaf)
-		sent = append(sent, st)
-	}
+	s.convert(ctx, statements)
+	leaves := leavesOf(statements)
 
 	var response *ledgerv1.SubmitResponse
 	if request.GetDryRun() || len(leaves) == 0 {
@@ -111,13 +92,18 @@ func (s *Server) SubmitStatements(ctx context.Context,
 		return nil, err
 	}
 
-	for i, st := range sent {
-		decided := response.GetOutcomes()[i]
-		if refused := st.refusal(decided); refused != nil {
-			st.outcome.Reason, st.outcome.Detail = string(refused.Reason), refused.Detail
-		} else {
-			st.outcome.Index = decided.GetIndex()
+	next := 0 // index of the next statement that was sent
+	for _, o := range outcomes {
+		if o.GetReason() != "" {
+			continue
 		}
+		decided := response.GetOutcomes()[next]
+		if refused := statements[next].refusal(decided); refused != nil {
+			o.Reason, o.Detail = string(refused.Reason), refused.Detail
+		} else {
+			o.Index = decided.GetIndex()
+		}
+		next++
 	}
 	return &approvalv1.SubmitStatementsResponse{Outcomes: outcomes, CertifiedHeight: response.GetCertifiedHeight()}, nil
 }
@@ -130,11 +116,10 @@ func (s *Server) SubmitStatements(ctx context.Context,
 func parseAll(files [][]byte) (outcomes []*approvalv1.StatementOutcome, statements []*statement, err error) {
 	subjects := make(map[string]int, len(files))
 	for i, file := range files {
-		o := new(approvalv1.StatementOutcome)
-		outcomes = append(outcomes, o)
 		st, err := parse(file)
 		if err != nil {
-			refuseUnsent(o, err)
+			why := asRefusal(err)
+			outcomes = append(outcomes, &approvalv1.StatementOutcome{Reason: string(why.Reason), Detail: why.Detail})
 			continue
 		}
 		if st.PayloadType == record.TypeNetworkConfig && len(files) > 1 {
@@ -147,18 +132,17 @@ func parseAll(files [][]byte) (outcomes []*approvalv1.StatementOutcome, statemen
 			}
 			subjects[subject] = i
 		}
-		o.Statement = st.Digest().Bytes()
-		st.outcome = o
+		outcomes = append(outcomes, &approvalv1.StatementOutcome{Statement: st.Digest().Bytes()})
 		statements = append(statements, st)
 	}
 	return outcomes, statements, nil
 }
 
-// refuseUnsent sets the outcome of a statement that cannot be sent to the ledger.
-func refuseUnsent(o *approvalv1.StatementOutcome, err error) {
+// asRefusal returns the refusal for an error about an envelope's form.
+func asRefusal(err error) *reason.Error {
 	refused := reason.New(reason.Malformed, "%v", err)
 	errors.As(err, &refused) // keeps a more exact reason
-	o.Reason, o.Detail = string(refused.Reason), refused.Detail
+	return refused
 }
 
 // refusal returns why the statement is not on the ledger, or nil if it is.
@@ -166,8 +150,10 @@ func (st *statement) refusal(o *ledgerv1.RecordOutcome) *reason.Error {
 	switch why := reason.Reason(o.GetReason()); {
 	case o.GetAccepted() || why == reason.Duplicate:
 		return nil
-	case why == reason.NotAuthorised && st.unrecognised != nil:
-		return st.unrecognised
+	case why == reason.NotAuthorised && st.unconverted != nil && st.Check() != nil:
+		return st.unconverted // the ledger did not see the caller's signatures
+	case why == reason.NotAuthorised && st.unconverted != nil && st.unconverted.Reason != why:
+		return reason.New(why, "%s; if the key IDs are another tool's: %s", o.GetDetail(), st.unconverted.Detail)
 	case why == "":
 		return &reason.Error{Reason: reason.NotCertified,
 			Detail: "the ledger neither accepted the statement nor gave a reason"}
