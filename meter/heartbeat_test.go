@@ -235,7 +235,7 @@ func TestShortSessionsStillSendHeartbeats(t *testing.T) {
 	sessions := newSender(m, m.sender.timing)
 	gateway := &pulses{got: make(chan []byte, 8)}
 	for i, session := range []struct {
-		minute   time.Duration
+		minute   int
 		captures bool // just before the session
 		want     int  // heartbeats so far
 	}{
@@ -245,7 +245,7 @@ func TestShortSessionsStillSendHeartbeats(t *testing.T) {
 		if session.captures {
 			recordAll(t, m, 1)
 		}
-		sessions.beatIfMissed(t.Context(), gateway, captureTime.Add(session.minute*time.Minute))
+		sessions.beatIfMissed(t.Context(), gateway, captureTime.Add(time.Duration(session.minute)*time.Minute))
 		if len(gateway.got) != session.want {
 			t.Fatalf("%d heartbeats after session %d, want %d", len(gateway.got), i+1, session.want)
 		}

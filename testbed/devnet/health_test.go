@@ -29,7 +29,7 @@ func TestEveryServiceAnswersTheHealthCheck(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer connection.Close()
+		t.Cleanup(func() { connection.Close() })
 		health := healthv1.NewHealthClient(connection)
 		for _, service := range listServices(t, connection) {
 			name := service + " of " + node.ID
