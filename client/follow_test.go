@@ -353,3 +353,26 @@ func TestOnlyTheLedgerReplacesAPinnedKey(t *testing.T) {
 	w.config.Replicas[0].Address = w.serve("renewed").node.Address
 	followAll(w, w.open(), "").want(1)
 }
+
+func TestAnAssessmentIsAsOfTheBlockThatWasRead(t *testing.T) {
+	bothWays(t, func(w *world, follow followFunc) {
+		w.certify(w.capture("a", 1)...)
+		w.publish()
+		c := w.open()
+		f := follow(w, c, "")
+		first := f.want(1)
+		known := first.Lives.KnownUnixNano
+
+		w.do(func(n *statetest.Network) { n.NowUnix += 2 * 24 * 3600 })
+		w.certify(w.capture("a", 1)...)
+		w.publish()
+		got := f.want(2).Assessment
+		want := followOne(w, c, "").want(1, 2).Assessment
+		if got.AsOf != want.AsOf || got.Headline != want.Headline || got.AsOf == first.Assessment.AsOf {
+			w.Errorf("got %q (%s), want %q (%s)", got.Headline, got.AsOf, want.Headline, want.AsOf)
+		}
+		if first.Lives.KnownUnixNano != known {
+			w.Error("a delivered measurement has changed")
+		}
+	})
+}

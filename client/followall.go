@@ -109,7 +109,20 @@ func (d *decoder) decode(ctx context.Context, v *view, index uint64, leaf []byte
 	if err != nil {
 		return nil, err
 	}
-	d.uncertain = d.uncertain || reading.StandingUnknown
+	if reading.StandingUnknown {
+		d.uncertain = true
+		return newMeasurement(index, m, reading), nil
+	}
+
+	// The reader's bundle may be weeks old, or newer than the reveals. Both have every statement of the view, so the
+	// view's time is the one to report. The reader takes that time from the Lives that it shares with its readings.
+	if reading.Lives.KnownUnixNano != v.ledger.AsOfUnixNano {
+		reading.Lives.KnownUnixNano = v.ledger.AsOfUnixNano
+		if reading, err = terms.reader.Read(ctx, m, index, table); err != nil {
+			return nil, err
+		}
+	}
+	reading.Lives = new(*reading.Lives) // a later view must not change the caller's copy
 	return newMeasurement(index, m, reading), nil
 }
 
