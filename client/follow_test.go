@@ -376,3 +376,20 @@ func TestAnAssessmentIsAsOfTheBlockThatWasRead(t *testing.T) {
 		}
 	})
 }
+
+func TestAFailedReadKeepsTheKnownReveals(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, statetest.Options{})
+	w.certify(w.capture("a", 1)...)
+	w.publish()
+	w.replicas[0].noRegister.Store(true)
+	c := w.open()
+	v, err := c.view(t.Context(), c.replicas.nodes[0])
+	w.must(err)
+
+	source := &meterSource{reveals: make([]receipt.Stated, 1)} // the next replica may still be at their block
+	err = source.read(t.Context(), v, &subscription{position: &position{Meter: "a"}})
+	if err == nil || len(source.reveals) != 1 {
+		t.Errorf("got %v and %d reveals, want an error and 1 reveal", err, len(source.reveals))
+	}
+}

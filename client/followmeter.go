@@ -37,9 +37,11 @@ func (m *meterSource) read(ctx context.Context, v *view, s *subscription) error 
 		return err
 	}
 	if admin := v.ledger.Head.Admin; admin != m.admin {
-		if m.reveals, err = v.reveals(ctx); err != nil {
+		reveals, err := v.reveals(ctx)
+		if err != nil {
 			return err
 		}
+		m.reveals = reveals
 		m.admin = admin
 	}
 

@@ -149,6 +149,8 @@ type replica struct {
 	dropsLeaf atomic.Bool                       // omits a measurement from each block
 	bundles   atomic.Pointer[ledgertest.Ledger] // if set, the source of its bundles
 	polls     atomic.Int64
+
+	noRegister atomic.Bool // fails to prove the register
 }
 
 // approver is an approval service that claims to have recorded every statement as record 0.
@@ -166,6 +168,12 @@ func (w *world) serve(name string) *replica {
 	r := &replica{ledger: w.ledger.Backup(w)}
 	r.Replica = r.ledger.Serve(w, name, func(inner *ledgertest.Replica) {
 		inner.OnBlock = r.onBlock
+		inner.OnRegisterProof = func(*ledgerv1.GetRegisterProofRequest, *ledgerv1.GetRegisterProofResponse) error {
+			if r.noRegister.Load() {
+				return reason.New(reason.Overloaded, "too many proofs")
+			}
+			return nil
+		}
 		inner.OnCheckpoint = func(*ledgerv1.GetCheckpointResponse) error {
 			r.polls.Add(1)
 			return nil
