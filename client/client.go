@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -47,8 +48,9 @@ type Config struct {
 	KeyFile string
 
 	// Timeout limits the wait for one node's answer, and how long a call retries without progress; 0 means 30 s.
+	// Calls then prefer other nodes for ten times as long as they have waited for that node.
 	Timeout time.Duration
-	// Logger receives a warning for each failure that the client works around. The default is slog.Default().
+	// Logger receives warnings about nodes that fail or stop responding. The default is slog.Default().
 	Logger *slog.Logger
 }
 
@@ -85,6 +87,7 @@ type pool struct {
 type node struct {
 	grpc.ClientConnInterface
 	address string
+	rest    atomic.Pointer[rest] // nil if the node responded to the last attempt
 }
 
 // Open connects to a network, and verifies its configurations against the trust bundle. At least one replica must
@@ -220,7 +223,7 @@ func (c *Client) dial(ctx context.Context, address string, server identity.Check
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { _ = connection.Close() }) // Close fails only if it is called twice
-	return &node{patient.Wrap(connection, address, c.config.Timeout), address}, nil
+	return &node{ClientConnInterface: patient.Wrap(connection, address, c.config.Timeout), address: address}, nil
 }
 
 // recentRoster returns the current TLS keys of the configured nodes, or nil if no replica proves them.

@@ -37,5 +37,5 @@
 // Below record version 5 the ledger has no register. Lists then replay all statements, and a replica can name an
 // outdated national table to Follow and Measurements.
 //
-// Nothing proves a refusal, such as NOT_FOUND. The client returns one only if no configured node gives an answer.
+// Nothing proves a refusal, such as NOT_FOUND. The client returns one only if no node that responds gives an answer.
 package client

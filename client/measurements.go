@@ -71,7 +71,8 @@ func (c *Client) Measurements(ctx context.Context, meter string,
 		for !done {
 			err := c.read(ctx, func(v *view) error {
 				before := have.Count()
-				return c.unlessProgress(ctx, readFrom(v), have.Count() > before)
+				err := readFrom(v)
+				return c.unlessProgress(ctx, err, have.Count() > before)
 			})
 			if err != nil {
 				yield(nil, err)
