@@ -13,8 +13,11 @@ import (
 	"github.com/lacre-metrology/lacre/internal/sleep"
 )
 
-// pollEvery is the pause between two rounds of following. Each round asks the next replica.
-const pollEvery = 250 * time.Millisecond
+// The pause between two rounds of following doubles while there is no measurement. Each round asks the next replica.
+const (
+	busyPoll = 250 * time.Millisecond
+	idlePoll = 2 * time.Second
+)
 
 // FollowAll yields every measurement after a cursor exactly once, in ledger order, and then waits for more. If the
 // network restricts its readers, Config.KeyFile must have the key of an observer.
@@ -22,8 +25,12 @@ const pollEvery = 250 * time.Millisecond
 // It reads whole blocks and proves that they are the certified ledger. A replica therefore cannot omit, repeat,
 // reorder or alter a measurement; it can only delay it.
 //
-// Decoding takes one bundle for each meter, and another after any statement. The client keeps those of at most 8,192
-// meters.
+// It polls every 250 ms, and slows to every 2 s while there is no measurement.
+//
+// Decoding takes one bundle for each meter, and another after any statement. The client keeps the bundles of 4,096 to
+// 8,192 meters. With more meters or frequent statements, nearly every measurement therefore costs two round trips and
+// 24 kB. On loopback with two cores, that lowers the rate from over 15,000 to about 500 measurements a second. A round
+// trip of 10 ms would leave about 45, so run such a program near the replicas.
 //
 // To process each measurement once across restarts, store its Cursor in the same transaction as its effect.
 //
@@ -86,10 +93,11 @@ func (c *Client) follow(ctx context.Context, meter string, after Cursor, from so
 func (s *subscription) run(ctx context.Context) error {
 	c := s.client
 	replicas := &pool{nodes: c.replicas.nodes}
+	pause := busyPoll
 	for {
 		var final error // no other replica can change it
+		before := s.delivered
 		err := c.ask(ctx, replicas, untilCancelled, func(n *node) error {
-			before := s.delivered
 			err := s.round(ctx, n)
 			if errors.Is(err, errStopped) || errors.As(err, new(*DroppedError)) {
 				final = err
@@ -100,10 +108,15 @@ func (s *subscription) run(ctx context.Context) error {
 		if err := errors.Join(final, err); err != nil {
 			return err
 		}
+
 		replicas.ring.Add(1)
-		if err := sleep.For(ctx, pollEvery); err != nil {
+		if s.delivered > before {
+			pause = busyPoll
+		}
+		if err := sleep.For(ctx, pause); err != nil {
 			return ctx.Err()
 		}
+		pause = min(2*pause, idlePoll)
 	}
 }
 
@@ -132,8 +145,8 @@ func (s *subscription) round(ctx context.Context, n *node) error {
 	return s.source.read(ctx, v, s)
 }
 
-// deliver advances the position past a measurement of a view, and yields it. height is the measurement's
-// block, which only FollowAll needs.
+// deliver advances the position past a measurement of a view, and yields it. height is the measurement's block,
+// which only FollowAll needs.
 func (s *subscription) deliver(ctx context.Context, v *view, m *Measurement, height uint64) (err error) {
 	if err := s.client.ended(ctx); err != nil {
 		return err
