@@ -53,8 +53,9 @@ type position struct {
 	// The following fields describe the delivered measurement with the highest index. Leaf is zero if there is none.
 	Index          uint64        `json:"index"`
 	Leaf           digest.Digest `json:"leaf"`
-	Config         digest.Digest `json:"config"` // the configuration that the measurement names
-	ConfigUnixNano int64         `json:"issued"` // when that configuration was issued
+	Config         digest.Digest `json:"config"`               // the configuration that the measurement names
+	ConfigUnixNano int64         `json:"issued"`               // when that configuration was issued
+	Recoveries     int           `json:"recoveries,omitempty"` // how many there were up to that configuration
 
 	Height   uint64                `json:"height,omitempty"`   // for all meters: the block of that measurement
 	Counters measurements.Counters `json:"counters,omitempty"` // for one meter: all delivered counters
@@ -140,11 +141,12 @@ func (p *position) checkHistory(h *governance.History) error {
 		return nil
 	}
 
-	// The recovery may have dropped the configuration too. An earlier recovery could then be the parting point.
-	for _, c := range h.Configurations {
-		if c.Message.GetRecovery() != nil && c.Message.GetHeader().GetIssuedAtUnixNano() > p.ConfigUnixNano {
-			first := slices.IndexFunc(h.Configurations, isRecovery)
-			return &DroppedError{From: min(h.Configurations[first].Index, p.Index)}
+	// A recovery may have dropped the configuration too. Their number reveals it whatever the signers' clocks said, and
+	// the date reveals one that has replaced another. An earlier recovery could be the parting point.
+	known := recoveriesIn(h.Configurations)
+	for i, c := range known {
+		if i >= p.Recoveries || c.Message.GetHeader().GetIssuedAtUnixNano() > p.ConfigUnixNano {
+			return &DroppedError{From: min(known[0].Index, p.Index)}
 		}
 	}
 	return behind("it lacks configuration %s, which the cursor names", p.Config.Short())
@@ -159,6 +161,10 @@ func firstDropped(c governance.Configuration) uint64 {
 }
 
 func isRecovery(c governance.Configuration) bool { return c.Message.GetRecovery() != nil }
+
+func recoveriesIn(all []governance.Configuration) []governance.Configuration {
+	return slices.DeleteFunc(slices.Clone(all), func(c governance.Configuration) bool { return !isRecovery(c) })
+}
 
 func indexOfConfig(h *governance.History, config digest.Digest) int {
 	return slices.IndexFunc(h.Configurations, func(c governance.Configuration) bool { return c.Digest == config })

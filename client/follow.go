@@ -160,6 +160,7 @@ func (s *subscription) deliver(ctx context.Context, v *view, m *Measurement, hei
 		s.Leaf = tlog.LeafHash(m.Record.Record)
 		s.Config = m.Record.Config
 		s.ConfigUnixNano = v.history.Configurations[at].Message.GetHeader().GetIssuedAtUnixNano()
+		s.Recoveries = len(recoveriesIn(v.history.Configurations[:at+1]))
 	}
 	s.Height = height
 	if s.Meter != "" {

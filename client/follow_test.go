@@ -162,6 +162,24 @@ func TestC8_ARecoveryThatDropsTheCursorsConfiguration(t *testing.T) {
 	})
 }
 
+func TestC8_ARecoveryThatIsDatedBeforeTheDroppedConfiguration(t *testing.T) {
+	bothWays(t, func(w *world, follow followFunc) {
+		backup := w.ledger.Backup(w)
+		w.do(func(n *statetest.Network) {
+			n.NowUnix += 10
+			n.GiveEvidenceKey(statetest.OrganisationID(0))
+		})
+		w.certify(w.capture("a", 1)...)
+		w.publish()
+		cursor := follow(w, w.open(), "").want(1).Cursor
+
+		w.ledger = backup
+		w.do(func(n *statetest.Network) { n.Recover() })
+		w.publish()
+		follow(w, w.open(), cursor).fails(reason.UnknownBlock)
+	})
+}
+
 func TestACursorOfAnotherCertifiedHistoryIsAnError(t *testing.T) {
 	bothWays(t, func(w *world, follow followFunc) {
 		fork := w.ledger.Backup(w)
