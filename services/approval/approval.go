@@ -52,7 +52,7 @@ func (c *Config) Validate() error {
 }
 
 // Service is an approval service. Create it with New, then call either Run (once) or Close.
-type Service struct{ node node.Node }
+type Service struct{ node *node.Node }
 
 // maxMessageBytes is large enough for a statement or a page of a listing.
 const maxMessageBytes = 4 << 20
@@ -68,7 +68,7 @@ func New(c Config, log *slog.Logger) (_ *Service, err error) {
 			err = errors.Join(err, s.Close())
 		}
 	}()
-	n := &s.node
+	n := s.node
 	if err := n.LoadIdentity(c.TLSKey, c.TLSCertificate, c.TLSP256); err != nil {
 		return nil, err
 	}

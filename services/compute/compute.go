@@ -75,7 +75,7 @@ func (c *Config) Validate() error {
 
 // Service is an endorser. Create it with New, then call either Run (once) or Close.
 type Service struct {
-	node     node.Node
+	node     *node.Node
 	engine   *sandbox.Engine
 	events   *follower.Reporter
 	modules  *modules.Modules
@@ -109,7 +109,7 @@ func New(ctx context.Context, c Config, log *slog.Logger) (_ *Service, err error
 			err = errors.Join(err, s.Close())
 		}
 	}()
-	n := &s.node
+	n := s.node
 	if err := n.LoadIdentity(c.TLSKey, c.TLSCertificate, c.TLSP256); err != nil {
 		return nil, err
 	}

@@ -126,7 +126,7 @@ func checkEndorsers(list []Endorser) (p settings.Problems) {
 
 // Service is a gateway. Create it with New, then call either Run (once) or Close.
 type Service struct {
-	node      node.Node
+	node      *node.Node
 	endorsers endorserPool // the connections to the endorsers
 	events    *follower.Reporter
 	gateway   *gateway.Gateway
@@ -154,7 +154,7 @@ func New(c Config, log *slog.Logger) (_ *Service, err error) {
 			err = errors.Join(err, s.Close())
 		}
 	}()
-	n := &s.node
+	n := s.node
 	if err := n.LoadIdentity(c.TLSKey, c.TLSCertificate, c.TLSP256); err != nil {
 		return nil, err
 	}

@@ -35,8 +35,8 @@ type Node struct {
 }
 
 // New returns a node of a kind, such as "ingest". It opens nothing.
-func New(kind, id string, log *slog.Logger) Node {
-	return Node{Log: log.With("node", id), Metrics: admin.NewRegistry(), kind: kind, id: id}
+func New(kind, id string, log *slog.Logger) *Node {
+	return &Node{Log: log.With("node", id), Metrics: admin.NewRegistry(), kind: kind, id: id}
 }
 
 // LoadIdentity loads the TLS keys and their certificates. It exports the backup time that is stored beside them.
