@@ -25,9 +25,10 @@ PORTED := ./cli/cmd/lacre ./meter/... ./examples/meter-go
 ##@ Suites: tutorials, examples and other software
 
 .PHONY: tutorial-short
-tutorial-short: build ## run the commands in the README and in the first tutorial
+tutorial-short: build ## run the commands in the README, the first tutorial and the integrators' tutorial
 	docs/tutorials/first-measurement.sh bin/lacre
 	docs/tutorials/pasted.sh bin/lacre $(wildcard bin/buf)
+	docs/tutorials/integrate.sh bin/lacre
 
 .PHONY: tutorial
 needs.tutorial := clang-19 lld-19 curl
@@ -35,7 +36,6 @@ tutorial: tutorial-short ## run the commands in all tutorials
 	docs/tutorials/founding.sh bin
 	docs/tutorials/notified-body.sh bin/lacre
 	docs/tutorials/your-own-instrument.sh bin/lacre
-	docs/tutorials/integrate.sh bin/lacre
 
 .PHONY: examples
 needs.examples := gcc libc6-dev libssl-dev openssl rustc libstd-rust-dev-wasm32 lld-19
