@@ -30,7 +30,7 @@ func TestSuitesNameMissingPackagesBeforeTheyStart(t *testing.T) {
 
 func TestMakeTestEndsWithWhatToInstall(t *testing.T) {
 	optional := strings.Join(runScript(t, "list", "test"), " ")
-	advice := "GOTOOLCHAIN=go1.*apt-get install " + optional + "\n"
+	advice := "GOTOOLCHAIN=go1.*apt-get install " + regexp.QuoteMeta(optional) + "\n"
 	out, err := runMake(t, "--silent", "test", "RUN_TIER=true")
 	if err != nil {
 		t.Errorf("make failed although the tests passed: %v", err)

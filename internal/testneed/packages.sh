@@ -13,7 +13,7 @@ set -euf
 table='
 clang-19                test  command -v clang-19
 gcc                     test  command -v gcc
-libc++-19-dev-wasm32    test  test -f "${WASI_SYSROOT:-/usr}/lib/wasm32-wasi/libc++abi.a"
+libc++-19-dev-wasm32    test  command -v clang-19 && test -f "${WASI_SYSROOT:-/usr}/lib/wasm32-wasi/libc++abi.a"
 libc6-dev               test  gcc -E -include stdio.h -
 libclang-rt-19-dev-wasm32 test  test -f "$(clang-19 --target=wasm32-wasi -print-libgcc-file-name)"
 libssl-dev              test  gcc -E -include openssl/evp.h -
@@ -25,7 +25,7 @@ spin                    test  spin -V | grep "^Spin Version"
 sqlite3                 test  command -v sqlite3
 swtpm                   test  command -v swtpm
 swtpm-tools             test  command -v swtpm_setup && command -v swtpm_localca
-wasi-libc               test  test -f "${WASI_SYSROOT:-/usr}/lib/wasm32-wasi/libc.a"
+wasi-libc               test  command -v clang-19 && test -f "${WASI_SYSROOT:-/usr}/lib/wasm32-wasi/libc.a"
 
 chromium                gate  has_chromium
 clang-format-19         gate  command -v clang-format-19

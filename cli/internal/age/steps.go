@@ -178,7 +178,8 @@ var NotTimed = map[string][]string{
 	"it reads no ledger": {
 		"attack list", "bench table", "bench plan", "meter keygen", "meter conformance", "receipt code", "evidence key",
 		"ocmf verify", "ocmf key", "ocmf simulate", "module inspect", "module run", "module test", "module export",
-		"module new", "daily list", "attack show", "certificate list", "certificate show", "config list",
+		"module new", "module lower", "daily list", "attack show", "certificate list", "certificate show",
+		"config list",
 		"config show", "witness list",
 		"statement merge", "table consider", "init", "network draft", "network show", "network sign",
 		"network assemble", "network verify", "node new", "key new", "key show", "key backup", "certificate issue",

@@ -17,10 +17,10 @@ func NewModuleLower(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "lower FILE --out FILE",
 		Short: "Translate a compiled module with floating point to the sandbox profile",
-		Long: `Translates a linked WebAssembly module to profile lacre/1. Floating point becomes
-integer code with the same IEEE 754 results, function pointers become direct
-calls, and the heap gets fixed memory. Recursion and imports are refused. The
-script build.sh of "lacre module new" runs this command.
+		Long: `Translates a linked WebAssembly module to profile lacre/1. Floating point
+becomes integer code with the same IEEE 754 results, function pointers become
+direct calls, and the heap gets fixed memory. Recursion and imports are refused.
+The script build.sh of "lacre module new" runs this command.
 
 The same file and the same release of lacre always give the same bytes. The
 names of the functions are written beside the module, as NAME.names.json, so
@@ -31,7 +31,7 @@ Exit code: 0 the module was written; 1 it cannot be lowered.`,
 		Args:    base.Exactly(1),
 		RunE:    func(_ *cobra.Command, args []string) error { return lowerModule(a, args[0], out) },
 	}
-	c.Flags().StringVar(&out, "out", "", "`file` for the lowered module")
+	c.Flags().StringVarP(&out, "out", "o", "", "`file` for the lowered module")
 	return c
 }
 

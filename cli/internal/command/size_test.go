@@ -55,6 +55,7 @@ func TestLargeFilesAreRefusedByTheirSize(t *testing.T) {
 		{"meter", "enrol", "m", "--dir", dir, "--network-id", digest, "--chain", large},
 		{"meter", "conformance", large},
 		{"module", "inspect", large},
+		{"module", "lower", large, "--out", at("out")},
 		{"module", "run", large, "--schema", draft, "--csv", draft, "--rate", "1"},
 		{"module", "test", large},
 		{"network", "change", "show", large},

@@ -47,7 +47,6 @@ func folderWith(t *testing.T, files map[string]string) folder {
 
 func needLibc(t *testing.T) {
 	t.Helper()
-	testtier.Integration(t)
 	testneed.Packages(t, "wasi-libc", "libclang-rt-19-dev-wasm32")
 }
 
@@ -218,6 +217,7 @@ __attribute__((constructor(101))) static void first(void) { gain += 2; }`,
 }
 
 func TestTheCLibraryWorks(t *testing.T) {
+	testtier.Integration(t)
 	needLibc(t)
 	f := folderWith(t, map[string]string{"entry.c": prologue + `
 #include <assert.h>
@@ -266,6 +266,7 @@ static i32 run(void) {
 }
 
 func TestFaultsGiveNoValueAndAreExplained(t *testing.T) {
+	testtier.Integration(t)
 	needLibc(t)
 	f := folderWith(t, map[string]string{"entry.c": strings.Replace(prologue, "VALUES = 3", "VALUES = 2", 1) + `
 #include <assert.h>
@@ -304,6 +305,7 @@ static i32 run(void) {
 }
 
 func TestTheCPlusPlusLibraryWorks(t *testing.T) {
+	testtier.Integration(t)
 	needLibc(t)
 	testneed.Packages(t, "libc++-19-dev-wasm32")
 	f := folderWith(t, map[string]string{"entry.cpp": prologue + `
@@ -324,6 +326,7 @@ static i32 run(void) {
 }
 
 func TestTheBytesDependOnlyOnTheSources(t *testing.T) {
+	testtier.Integration(t)
 	needLibc(t)
 	files := map[string]string{
 		"my headers/step.h": "#include <assert.h>\nstatic inline void step(int x) { assert(x != LIMIT); }",
@@ -346,6 +349,7 @@ static i32 run(void) { step(parameter[0]); value[0] = text[parameter[1]]; return
 }
 
 func TestAFailedBuildExplainsAndLeavesNoModule(t *testing.T) {
+	testtier.Integration(t)
 	needLibc(t)
 	const empty = "static i32 run(void) { return VALID; }"
 	for _, c := range []struct{ source, line, want string }{
@@ -373,6 +377,7 @@ func TestAFailedBuildExplainsAndLeavesNoModule(t *testing.T) {
 
 // These algorithms were written without Lacre in mind. The browser's tests take them through the whole type test.
 func TestExistingAlgorithmsMatchTheirReferences(t *testing.T) {
+	testtier.Integration(t)
 	needLibc(t)
 	for _, c := range []struct{ name, source, arguments, want string }{
 		{"radar", "doppler.c", `--recording car80.wav --rate 44100 --parameter "carrier=24125 MHz" ` +
