@@ -80,7 +80,7 @@ type decoder struct {
 	register *follower.Snapshot
 }
 
-// meterTerms is what a decoder knows about one meter.
+// meterTerms holds a decoder's cached data about one meter.
 type meterTerms struct {
 	meter  *statev1.Meter
 	tables map[string]*statev1.Table // by id
