@@ -12,10 +12,12 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/diagnose"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/cli/internal/labtest"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/operate/fit"
 	"github.com/lacre-metrology/lacre/operate/typetest"
 	"github.com/lacre-metrology/lacre/platform/version"
 )
@@ -226,8 +228,29 @@ func testWithSchema(ctx context.Context, a *base.App, m *moduleTest, module []by
 	if m.out != "" || m.page != "" {
 		return true, m.runLabTest(ctx, a, module, schema, r)
 	}
+	if r.Verdict == receipt.Verified && len(fitting.Checked) > 0 {
+		results, err := fit.Run(ctx, module, schema, m.fuelLimit, fitting.Checked)
+		if err != nil {
+			return true, err
+		}
+		refuteInvalidValues(r, results)
+	}
 	text := fmt.Sprintf("module   SHA-256 %s\nresults  %s\n%s\n", digest.Plain(module), r.Detail, r.Verdict)
 	return true, a.Conclude(r, text, base.ExitOf(r.Verdict))
+}
+
+// refuteInvalidValues makes r fail if one of the results has a measured value that a type test would not accept.
+func refuteInvalidValues(r *fit.Report, results []fit.Result) {
+	for _, result := range results {
+		for _, v := range result.Values {
+			if result.Code == "VALID" && labtest.InvalidValue(v.Number) {
+				r.Verdict = receipt.Refuted
+				r.Detail = fmt.Sprintf("%q gives the lowest or highest int64 as %s, as converting a NaN or an "+
+					"infinity does; convert with lacre_round", result.Name, v.Name)
+				return
+			}
+		}
+	}
 }
 
 // write writes the files of --out and --html.

@@ -21,8 +21,8 @@ func (r *Report) oldestFormat() string {
 	return format
 }
 
-// hasInvalidValue reports whether a run has the lowest or the highest int64 as a value. Converting a NaN, an infinity
-// or a number that is too large gives one of those.
-func hasInvalidValue(run Run) bool {
-	return slices.Contains(run.Values, math.MinInt64) || slices.Contains(run.Values, math.MaxInt64)
-}
+// InvalidValue reports whether a value is the lowest or the highest int64. Converting a NaN, an infinity or a number
+// that is too large gives one of those.
+func InvalidValue(value int64) bool { return value == math.MinInt64 || value == math.MaxInt64 }
+
+func hasInvalidValue(run Run) bool { return slices.ContainsFunc(run.Values, InvalidValue) }
