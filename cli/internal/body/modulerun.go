@@ -41,7 +41,7 @@ use. Include the longest recording that a meter can make.
 ` + base.RecordingForms + `
 
 Exit code: 0 every recording gave a value or a refusal that the schema defines;
-1 at least one did not.`,
+1 at least one did not. The lowest and the highest int64 are not values.`,
 		Example: `  lacre module run scale.wasm --schema scale.json --recording truck.csv --rate 100 --scale 1
   lacre module run speed --parameter "channel_spacing=2 m" --recording meter/testdata/example.csv --rate 1000 --json`,
 		Args: base.Exactly(1),
@@ -118,7 +118,11 @@ func runModule(ctx context.Context, a *base.App, r *moduleRun, file string) erro
 
 	var b strings.Builder
 	wrong := false
-	for _, one := range explained {
+	for i := range explained {
+		one := &explained[i]
+		if why := invalidValue(one.Result); why != "" {
+			one.Why = "the module gives " + why
+		}
 		b.WriteString(one.text(schema))
 		wrong = wrong || one.Why != ""
 	}

@@ -242,15 +242,23 @@ func testWithSchema(ctx context.Context, a *base.App, m *moduleTest, module []by
 // refuteInvalidValues makes r fail if one of the results has a measured value that a type test would not accept.
 func refuteInvalidValues(r *fit.Report, results []fit.Result) {
 	for _, result := range results {
-		for _, v := range result.Values {
-			if result.Code == "VALID" && labtest.InvalidValue(v.Number) {
-				r.Verdict = receipt.Refuted
-				r.Detail = fmt.Sprintf("%q gives the lowest or highest int64 as %s, as converting a NaN or an "+
-					"infinity does; convert with lacre_round", result.Name, v.Name)
-				return
-			}
+		if why := invalidValue(result); why != "" {
+			r.Verdict = receipt.Refuted
+			r.Detail = fmt.Sprintf("%q gives %s", result.Name, why)
+			return
 		}
 	}
+}
+
+// invalidValue describes the first measured value of result that a type test would not accept, or returns "".
+func invalidValue(result fit.Result) string {
+	for _, v := range result.Values {
+		if result.Code == "VALID" && labtest.InvalidValue(v.Number) {
+			return fmt.Sprintf("the lowest or highest int64 as %s, as converting a NaN or an infinity does; "+
+				"convert with lacre_round", v.Name)
+		}
+	}
+	return ""
 }
 
 // write writes the files of --out and --html.

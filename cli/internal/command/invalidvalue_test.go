@@ -10,8 +10,8 @@ import (
 	w "github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )
 
-// Without a reference or a report, "module test" must still not pass a recording whose value is a converted NaN.
-func TestASchemaCheckFailsOnAnInvalidValue(t *testing.T) {
+// Neither "module run" nor "module test" without a reference may pass a recording whose value is a converted NaN.
+func TestARecordingFailsOnAnInvalidValue(t *testing.T) {
 	dir := t.TempDir()
 	schema := write(t, filepath.Join(dir, "schema.json"), []byte(`{"values":[{"name":"volume","unit":"L","scale":0}]}`))
 	recording := write(t, filepath.Join(dir, "a.csv"), []byte("3\n1\n7\n"))
@@ -28,10 +28,12 @@ func TestASchemaCheckFailsOnAnInvalidValue(t *testing.T) {
 		m := w.WithMeasure(nil, store(w.OutputPtr, validWithOneValue), store(w.OutputPtr+8, value), w.I32Const(16),
 			w.End)
 		module := write(t, filepath.Join(dir, "m.wasm"), m.Encode())
-		code, says := run(t, "module", "test", module, "--schema", schema, "--recording", recording, "--rate", "1",
-			"--scale", "1")
-		if code != want || strings.Contains(says, "NaN") != (want == base.ExitRefuted) {
-			t.Errorf("value %d: exit code %d, want %d:\n%s", value, code, want, says)
+		for _, verb := range []string{"run", "test"} {
+			code, says := run(t, "module", verb, module, "--schema", schema, "--recording", recording, "--rate", "1",
+				"--scale", "1")
+			if code != want || strings.Contains(says, "NaN") != (want == base.ExitRefuted) {
+				t.Errorf("module %s, value %d: exit code %d, want %d:\n%s", verb, value, code, want, says)
+			}
 		}
 	}
 }
