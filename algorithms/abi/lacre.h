@@ -104,13 +104,6 @@ static inline i64 square_root(i64 a) { // rounded down: the largest root with ro
   return root;
 }
 
-// Converts x to the nearest whole number, with halves away from zero. If x is NaN, infinite or not strictly between
-// -2^63 and 2^63, the measurement ends with the code `refusal`, whatever run returns.
-static inline i64 lacre_round(double x, i32 refusal) {
-  if (x > -0x1p63 && x < 0x1p63) {
-    double fraction = x - (i64)x; // exact
-    return (i64)x + (fraction >= 0.5) - (fraction <= -0.5);
-  }
-  lacre_refusal = refusal == VALID ? MALFORMED_INPUT : refusal;
-  return 0;
-}
+#if __has_include("lacre_float.h") // `lacre module new` writes it; the built-in modules have no floating point
+#include "lacre_float.h"
+#endif

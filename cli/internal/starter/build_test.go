@@ -202,6 +202,37 @@ static i32 run(void) {
 	}
 }
 
+func TestTheIntegerHelpersRefuseFloatingPoint(t *testing.T) {
+	testtier.Integration(t)
+	source := func(call string) string {
+		return prologue + `
+static i32 run(void) {
+  double real = -2.75 * input.sample[0];
+  i64 whole = parameter[0];
+  value[0] = ` + call + `;
+  return VALID;
+}`
+	}
+	f := folderWith(t, nil)
+	for _, entry := range []string{"entry.c", "entry.cpp"} {
+		for _, call := range []string{
+			"magnitude(real)", "magnitude((float)real)", "magnitude(-2.75)", "square_root(real)",
+			"larger(real, whole)", "larger(whole, real)", "smaller(real, whole)", "smaller(whole, 0.5)",
+			"outside(real, 0, 9)", "outside(whole, real, 9)", "outside(whole, 0, real)", "outside(whole, 0, 1e19)",
+		} {
+			f.write(entry, source(call))
+			output, err := f.try(withoutLibc + " CFLAGS=-w sh build.sh " + entry)
+			if err == nil || !strings.Contains(output, "takes only whole numbers") {
+				t.Errorf("%s in %s: got %v, want a refusal:\n%s", call, entry, err, output)
+			}
+		}
+
+		f.write(entry, source("magnitude(whole) + outside(whole, -1e9, 1e9) + larger(smaller(whole, 5), -7)"))
+		f.run(withoutLibc + " CFLAGS=-w sh build.sh " + entry)
+		f.wantValues(f.load()(-10, 0), 10+0-7, 0, 0)
+	}
+}
+
 func TestConstructorsRunBeforeEachMeasurement(t *testing.T) {
 	f := folderWith(t, map[string]string{
 		"gain.c": `volatile int gain = 1;

@@ -30,6 +30,7 @@ for source; do
   rm -f "$stem.wasm" "$stem.names.json" # before any failure, so that none leaves an old module
   [ -f "$source" ] || fail "$source does not exist"
 done
+[ -f "$here/lacre_float.h" ] || fail "lacre_float.h is not beside build.sh. Copy it from the same starter folder."
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
 
