@@ -19,6 +19,16 @@ import (
 	"github.com/lacre-metrology/lacre/internal/testtier"
 )
 
+// This file is the model of bill files. `make billfiles` runs it with a fresh seed. Its properties:
+//
+//   - A bill file agrees with the ledger and the truth, and no altered file gives another complete amount.
+//   - A complete bill gets a complete file unless the ledger lacks a sample. At least 80 % must.
+//   - Other zone data never confirm tariff amounts.
+//   - `--today` finds every later counter that contradicts a file. A replica that hides a later counter confirms no
+//     file.
+//
+// With a fresh seed, shares and coverage are asserted from 1,000 histories onwards.
+
 var histories = flag.Int("histories", 0, "number of histories to generate from a fresh seed")
 
 const fixedHistories = 60

@@ -29,6 +29,12 @@ import (
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
+// `make soak` sends ten million measurements from 1,000 meters, a quarter of which reconnect every four seconds.
+// Twenty times, the load pauses until the replicas have packed and moved their segments, and the test reads the live
+// heap, goroutines and open files of every process. It fails if any of them grows over the second half by more than
+// soakgrowth_test.go allows. The leader has more goroutines and can change, so the replicas' goroutines are compared
+// by rank. The short run in `.ci/run all` does not judge heaps.
+
 var (
 	soakMeasurements = flag.Int64("soak", 0, "run TestSoak with this many measurements")
 	soakProfiles     = flag.String("soak-profiles", "", "existing directory for the heap profiles of TestSoak")

@@ -1,13 +1,18 @@
 #!/usr/bin/env bash
 # Runs incidents on networks with real packet loss and delay, and prints what reported each incident and how long meters
-# took to measure again. See docs/testing.md, "Bad links".
+# took to measure again. A router delays, drops and rate-limits IP packets, so handshakes and retransmissions are
+# affected as on a real link.
 #
 #   testbed/drills/links.sh BIN [INCIDENT...]    # default: every links/*.sh
 #
 # It needs root, Go, iproute2, nftables and TUN.
 #
 # JOBS (3) incidents run at a time, each on a separate network. LACRE_SEED repeats the routers' random choices, ORDERING
-# (bft) selects the engine, and KEEP=1 keeps the files of a run that passed.
+# (bft) selects the engine, and KEEP=1 keeps the files of a run that passed. The seed does not repeat the order of
+# packets.
+#
+# Incidents assert outcomes, not durations, and wait up to five minutes for each. To add an incident, write a file in
+# links/ that uses links/library.bash.
 set -euo pipefail
 
 [ $# -ge 1 ] || { echo "usage: $0 BIN [INCIDENT...]" >&2; exit 2; }

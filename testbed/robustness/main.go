@@ -6,6 +6,17 @@
 // Source: docs/testing.md, "Whole networks under faults". The structure (model, traffic, faults, validation) follows
 // etcd's robustness tests.
 //
+// Five meters submit samples, and one of them signs every counter twice. Two organisations must endorse, and each
+// runs two endorsers. Even seeds use BFT, and odd seeds Raft. For 12 seconds, each seed injects one or both of:
+//
+//   - Crash faults: kills at any step of a block, pauses, partitions, delays, duplicated messages, failing disks,
+//     flipped bits, and clock jumps of up to a day. They also strike while replicas join or leave. One endorser, or
+//     all of an organisation, is killed, paused, or cut off from the gateway or the replicas.
+//   - A lying leader. With BFT, it equivocates, censors, stays silent, or sends invalid messages, cosignatures,
+//     refusals or receipts. The network must recover without an operator.
+//
+// The flag -loss simulates loss by a further delay, unlike `make links`.
+//
 // Invariants, each checked after every seed:
 //   - No measurement with a receipt is missing or altered. No counter appears in two leaves. Every receipt verifies,
 //     both when it is returned and at the end.
@@ -15,6 +26,12 @@
 //   - The model of certification allows every step of an honest replica.
 //   - After the last fault, every submitted sample is answered and all replicas agree.
 //   - No process exits unexpectedly.
+//   - Every submission gets a response within 90 s, and every process stops within 20 s of SIGTERM.
+//   - A replica with altered files exits with code 4. With Raft, so does one to which the leader sent divergent
+//     entries.
+//   - A replica that signed conflicting blocks is identified.
+//   - A change of replicas completes, and the removed replica exits with code 6.
+//   - After such a change or a recovery, a meter with only the founding trust bundle gets all its receipts.
 //   - The schedule is a pure function of seed and duration.
 //
 // All processes that the command starts end with it.

@@ -5,6 +5,18 @@
 // It compiles all mutants of the matching files at once, each behind a switch, and runs the packages' tests against a
 // sample of them. It changes no source file. It runs in the repository's root.
 //
+// A mutant makes one condition always true or always false, or moves its boundary, as from < to <=. Conditions of
+// loops and comparisons of an error variable with nil are not mutated. Each test runs with all remaining mutants at
+// once, and only a failure divides the group. A mutant has one of these results:
+//
+//   - Killed: a test failed. 500 million changed values count as an endless loop, and fail the test.
+//   - Survived: the mutant changed a condition's value, but no test failed.
+//   - Unreached: the mutant changed no value in any test.
+//   - Timed out: a test ran for ten minutes or was ended by a signal. This does not count as killed.
+//
+// Gremlins 0.6.0 is not used because it cannot draw a sample. It also runs `go test` for each mutant, on either the
+// mutant's own package, which lacks the model of standing, or the whole module.
+//
 // Source: docs/testing.md, "Planted faults".
 //
 // Invariant: a mutant counts as killed only if one test fails twice with it, and passes without it.

@@ -30,6 +30,40 @@ import (
 //	modelmeter_test.go          waveform meters, and the delivery of samples
 //	modelintervals_test.go      interval meters
 //	modelvariants_test.go       further checks of one period: objections, canaries, open ends and details
+//
+// Bills must keep the five properties in docs/reference/measurements.md#bills when a delivery loses, repeats and
+// reorders data. A complete bill or step must equal the truth, or name an assumption that the generated history
+// broke. The generators break each assumption, and no bill is excused from that rule.
+//
+// A fault in a delivery damages only the time around it, and the bills of all other periods must become complete. A
+// bill must be incomplete if its energy never arrives, or if the ledger contradicts itself. The remaining bills of a
+// damaged time may stay incomplete, and are then excused. With -v, the test prints the share of the 1,200 deliveries
+// that have an excused bill, and it fails above maxExcusedPercent:
+//
+//	check                              excused  reason
+//	properties 1, 2, 4 and 5            0 %
+//	3                                  17.2 %   the energy has arrived, but there is damage nearby
+//	3, for a period with an open end    8.0 %   the same, or a sample has no time
+//	the readings differ by the amount   3.1 %   the meter constant changes, or two meters alternate
+//	any check                          21.8 %
+//
+// The test also prints how many bills of undamaged periods name an assumption. The generators avoid most of the cases
+// in docs/reference/measurements.md#exceptions, so the shares omit them.
+//
+// Another 400 deliveries are of charging stations whose registers are reset. Any of their bills may be incomplete, so
+// they are not in those shares either. The other properties apply, with three exceptions. The generator leaves out a
+// session that joins records from both sides of a reset. If one of the station's clocks is not synchronised, an
+// amount may change as its bill becomes incomplete. If pages from both sides of a restart can be confused, an
+// incomplete bill may count energy twice.
+//
+// With or without a reset, no meter stalls directly after a restart whose pages can be lost. If it stalls directly
+// before one, the next session is not signed again. If a wrong clock gives two sessions the same begin, and there is
+// no running total, an amount may change as its bill becomes incomplete. The generator also leaves out a session that
+// joins records from both sides of a restart and of energy that flowed between sessions.
+//
+// Separate deliveries, and windows of generated modules, have their own generator in deliveries_test.go. It includes
+// heartbeats during a delivery, hidden test signals and hidden conflicts, and excuses none of them. `make bills` runs
+// it for a tenth as many histories.
 
 var deliveries = flag.Int("deliveries", 0, "number of deliveries to generate from a fresh seed")
 

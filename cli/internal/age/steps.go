@@ -13,6 +13,14 @@ import (
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
+// This file lists every command, and records whether its cost may grow with the ledger, and why. `make age` runs the
+// list on ledgers of 4 and of 400 days, and the integration tier enforces it on a small pair of ledgers. Work inside
+// a node shows only in the reported times, which no test checks.
+//
+// To measure release 0.2.0, run `make upgrade` once, and then:
+//
+//	make age AGE='--programs bin/released --record-version 4 --register 1000'
+
 // step is one run of lacre.
 type step struct {
 	line    string // its arguments; $NAME is a value that prepare or an earlier step set

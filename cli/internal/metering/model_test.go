@@ -20,6 +20,30 @@ import (
 
 // This file is the model of utilities' files: the truth, and what bills may say about it. It knows nothing about
 // tables. The other model*_test.go files generate the truth, write it as a utility would, and send it as a user would.
+//
+// `lacre meter send` may refuse a file, but every billed interval must be true, measured and from that meter, even
+// with contradictory flags. If every interval is billed, the bill must be complete and true.
+//
+// The model has no signatures and no ledger. A user who answers each refusal truthfully must get all measured
+// intervals billed. If values are missing or the clocks go back, the test requires this only for a share of the
+// households.
+//
+// The model has only the headings and marks in modelwords_test.go, so add those of any export that is misread. It
+// leaves out these cases, in which nothing in the file shows that the reading is wrong:
+//
+//   - an estimate without a mark, with an unknown mark under an unknown heading, or with an unknown mark that every
+//     row has;
+//   - another meter's table if it has no known heading for its number, or if no earlier table had a number;
+//   - a total that is not called one and includes more than the chosen columns;
+//   - `1.234` for 1234 in a table that commas separate;
+//   - a 00:00 that closes its date in a single row, or in sorted rows with a gap beside that midnight;
+//   - a duplicate row in the hour that the clocks repeat;
+//   - short rows that lack all of their neighbours in two or more consecutive intervals;
+//   - `--times end` for numbered hours, if rows are missing or the clocks skip midnight.
+//
+// The model changes meter numbers only in columns, and has no separate metering points for import and export. The
+// files of one download have the same columns of marks. meternumbers_test.go and remedies_test.go test the other
+// cases. A command that needs `--renumbered` for two reasons may stay refused.
 
 // A slot is the truth about one interval.
 type slot struct {

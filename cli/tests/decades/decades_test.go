@@ -1,4 +1,7 @@
 // Package decades takes a measurement through twenty years on a simulated clock.
+//
+// Replicas and time-stamping authorities change meanwhile, and the test then forges the measurement with every quorum
+// of retired keys. The feeder runs once in 30 simulated days, or daily with -days 1.
 package decades
 
 import (

@@ -8,8 +8,33 @@
 //   - The model knows only which organisations and nodes exist. Every command comes from a page of the manual.
 //   - A command that is interrupted and run again either finishes its work or reports that the work is done.
 //   - After each procedure, `lacre status` says that the network can measure. Unless the meter is idle, every sample
-//     gets its answer, and the web site, the mirror and a new time stamp have the newest records.
+//     gets its receipt within four minutes, and only a wrong clock excuses a refusal. With real processes, the web
+//     site, the mirror and a new time stamp then have the newest records.
 //   - At the end, every replica has each receipt's record unless a recovery dropped its block, and the audit passes.
+//
+// A quarter of the commands are first interrupted, and then repeated. For each procedure, the seed also chooses:
+//
+//   - The state of the meter, which uses the SDK: busy, idle, offline with a backlog, or with a fast or slow clock.
+//   - A fault before or during the procedure: a stopped node, a lost disk, a partition or a delay. A recovery may
+//     also have a lagging survivor.
+//   - Disorder: organisations act out of turn, and files reach the shared folder late or twice.
+//
+// If a command fails or awaits something during a fault, the operators end the fault and repeat the command.
+//
+// `make histories` runs ten procedures in a history, with real processes, over Raft or, for even seeds, over BFT. A
+// new root key is made with --encrypt. A killed node gets SIGKILL, and an interrupted command is killed at an early
+// write, flush or rename. Instead of a partition or a delay, the machine's nodes are killed.
+//
+// `make simulation` runs the services, the SDK and the commands in one synctest bubble, over Raft. A history has five
+// procedures, and together the histories run every possible pair back to back. It has no web site, mirror or time
+// stamps, and leaves out --encrypt, which takes a second. A killed node shuts down, but nothing that it sends
+// arrives. An interrupted command is cancelled, as by Ctrl-C. A partition or a delay affects the links of one
+// machine, and callers without a node's key see both sides of a partition.
+//
+// The gate simulates the fixed histories in simulatedCases. A failure prints its history, and keeps a directory with
+// every command's output and every node's log. A seed does not fix keys or scheduling, so repeat a failure a few
+// times. To shorten it, remove steps and circumstances from the printed history. Then add the result to the fixed
+// cases.
 package histories
 
 import (

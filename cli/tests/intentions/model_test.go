@@ -4,6 +4,13 @@
 //
 // The rule: whatever the examiner did not name stays as it was, in the past, today and in what is scheduled. The rule
 // for two examiners who work at once is at [timeline.outcomes].
+//
+// Properties:
+//
+//   - Only the fields that an examiner names change, and a correction's review lists exactly those.
+//   - After an interrupted submission, a capture has its old values or its new ones, or is in doubt.
+//   - If two examiners work at once, both intentions hold, or one gets a failure with a remedy.
+//   - Upgrading a module keeps each quantity exactly, or is refused.
 package intentions
 
 import (

@@ -1,7 +1,10 @@
 // Package neighbours tests that no meter can stop another. The services and the SDK run on simulated time, in which a
-// run of the module has a duration that depends on the sample.
+// run of the module has a duration that depends on the endorser and the sample.
 //
-// Source: docs/testing.md, "Hostile meters".
+// One meter has costly samples, a long backlog or a wrong clock. The tests count its runs, and measure the others'
+// latency on the simulated clock. With -v, they print these figures.
+//
+// Source: docs/testing.md, "Simulated time".
 package neighbours
 
 import (

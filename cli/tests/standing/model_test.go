@@ -2,7 +2,20 @@
 //
 // The model is in this file and in rules_test.go. It keeps the whole history in a slice and scans it, and it calls no
 // product code except the measuring modules. Read it as the definition of the rules in docs/reference/receipts.md. The
-// generator in generator_test.go writes the histories. docs/testing.md explains how to run more of them.
+// generator in generator_test.go writes the histories, and `make standing` runs more of them.
+//
+// Properties:
+//
+//   - Every command, file, view and page gives the model's assessment (rule S12).
+//   - A subset of a measurement's files gives the answer as of its date, or names a missing file.
+//   - The ledger accepts the same statements and measurements as the model.
+//   - From record version 6, a hostile body can only add doubts.
+//
+// Add a failing history to cases_test.go. A new kind of statement fails TestEveryKindOfStatementIsGenerated until the
+// generator and the model know it.
+//
+// With the gate's seed, the histories must reach each situation in coverage_test.go. Other seeds and -short only
+// report the coverage. Histories may name a successor module with another schema, but nothing is measured under it.
 package standing
 
 import (

@@ -1,5 +1,7 @@
 // Package outboxtest compares the C meter's outbox with a model, on a simulated flash chip. The model, the chip and
 // the scenarios are in testdata.
+//
+// The test cuts the power at every write, and again during recovery. With -seeds 50, it runs longer.
 package outboxtest
 
 import (

@@ -18,6 +18,9 @@ import (
 	"github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )
 
+// These tests compare each operation with Go's, on all pairs of boundary values and on random operands that favour
+// ties, cancellation, underflow and overflow. `make floats` takes a hundred million operands.
+
 var randomValues = flag.Int("values", 200_000, "the number of random operands, or pairs, for each operation")
 
 const pageBytes = 64 << 10
