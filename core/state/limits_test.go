@@ -1,5 +1,8 @@
 package state_test
 
+// These tests vary the fields of statements and other records, and bisect for the values at which the ledger's
+// decision changes.
+//
 // The files in testdata/limits record what released record versions accept and refuse. Only the wording of a refusal
 // may change in them.
 

@@ -15,6 +15,9 @@ import (
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
+// These tests generate every kind of statement from the descriptors. Changing any field must change the signer's
+// review, alone and in a batch, and an equal predecessor must mark nothing.
+
 // A signer does not decide on these fields. Each has only one value that the ledger accepts, or has no effect.
 const (
 	proofHashes = `\.proof\[`

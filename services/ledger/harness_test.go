@@ -38,6 +38,9 @@ import (
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/raft"
 )
 
+// This file runs whole clusters for rules_test.go and faults_test.go, and compares them with a second copy of the
+// state that replays every block (mirror_test.go).
+
 // simulate runs a parallel cluster test on a simulated clock and network. The BFT engine needs the real clock; the
 // cluster type in its tests gives the reason.
 func simulate(t *testing.T, test func(*testing.T)) {

@@ -254,6 +254,8 @@ func (w *drafter) refuseGuesses(t *testing.T, e *entry) {
 	}
 }
 
+// TestEveryFrontEndDraftsTheSame gives the same fields and mistakes to a command, `meter batch` and the office, for
+// every built-in module, and compares their drafts, warnings and refusals.
 func TestEveryFrontEndDraftsTheSame(t *testing.T) {
 	testtier.Integration(t)
 	random := rand.New(rand.NewPCG(testseed.New(t), 0))

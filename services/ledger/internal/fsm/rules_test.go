@@ -261,6 +261,7 @@ func TestC5_OldVersionsReplay(t *testing.T) {
 	batch := r.n.Batch(m.Capture(), m.Capture())
 	data := r.entry(&replicav1.Submission{Records: batch.Records(), RawVectors: batch.Raw})
 	golden := filepath.Join("testdata", "entry-v1")
+	// Set LACRE_WRITE_GOLDEN=1 only when you add a new entry version beside the existing one.
 	if os.Getenv("LACRE_WRITE_GOLDEN") != "" {
 		r.apply(data)
 		header := r.machine.Head().Block.Header

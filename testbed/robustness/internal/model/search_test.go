@@ -32,19 +32,19 @@ type search struct {
 }
 
 var safe = []search{
-	{"old disk", "DISKS=1 RECOVER=1", true},
-	{"change", "RECOVER=1 HEIGHT=2" + replaced, true},
-	{"invalid block", "INVALID=1", true},
-	{"long", "DISKS=1 RECOVER=1 HEIGHT=5", false},
-	{"wide window", "DISKS=1 HEIGHT=5 WINDOW=3", false},
-	{"two old disks", "DISKS=2 WINDOW=1 RECOVER=1", false},
-	{"undetected old disk", "DISKS=1 RECOVER=1 LIARS=0", false},
-	{"unsigned blocks", "UNSIGNED=1 RECOVER=1 HEIGHT=2" + replaced, false},
-	{"replace", "DISKS=1 RECOVER=1 WINDOW=1" + replaced, false},
-	{"replace with a window", "DISKS=1" + replaced, false},
-	{"replace the liar", "DISKS=1 RECOVER=1" + liarReplaced, false},
-	{"add", "DISKS=1 RECOVER=1 WINDOW=1" + added, false},
-	{"remove", "DISKS=1 RECOVER=1" + removed, false},
+	{"old disk", "DISKS=1 RECOVER=1", true},                                // 89,143 states
+	{"change", "RECOVER=1 HEIGHT=2" + replaced, true},                      // 3,863 states
+	{"invalid block", "INVALID=1", true},                                   // 184 states
+	{"long", "DISKS=1 RECOVER=1 HEIGHT=5", false},                          // 721,186 states
+	{"wide window", "DISKS=1 HEIGHT=5 WINDOW=3", false},                    // 1,159,522 states
+	{"two old disks", "DISKS=2 WINDOW=1 RECOVER=1", false},                 // 1,547,410 states
+	{"undetected old disk", "DISKS=1 RECOVER=1 LIARS=0", false},            // 771,045 states
+	{"unsigned blocks", "UNSIGNED=1 RECOVER=1 HEIGHT=2" + replaced, false}, // 75,019 states
+	{"replace", "DISKS=1 RECOVER=1 WINDOW=1" + replaced, false},            // 1,540,282 states
+	{"replace with a window", "DISKS=1" + replaced, false},                 // 3,348,353 states
+	{"replace the liar", "DISKS=1 RECOVER=1" + liarReplaced, false},        // 580,884 states
+	{"add", "DISKS=1 RECOVER=1 WINDOW=1" + added, false},                   // 1,468,462 states
+	{"remove", "DISKS=1 RECOVER=1" + removed, false},                       // 580,884 states
 	// Within these bounds, safety does not depend on two of the rules.
 	{"C6_new_quorum", "WITHOUT=C6_new_quorum RECOVER=1" + replaced, false},
 	{"C8_config", "WITHOUT=C8_config RECOVER=1" + replaced, false},
