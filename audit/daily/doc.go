@@ -1,7 +1,7 @@
 // Package daily defines the daily files, which hold public statistics from the ledger for each meter and day.
 //
 // An indexer (package audit/indexer) generates them from the ledger. Anyone who may read the measurements can
-// regenerate the same bytes; everyone else relies on the files. docs/reference/daily.md describes every field.
+// regenerate the same bytes; everyone else relies on the files. docs/reference/daily.md explains the files.
 //
 //	DIR/index.json                      the available days
 //	DIR/months/2026-12.json             a row for each day of a month

@@ -177,7 +177,7 @@ var Reasons = []Entry{
 		"Install it only at the endorsers of the policy's organisations; a renewed approval can name another " +
 			"organisation."},
 	{reason.ProfileViolation, codes.InvalidArgument, true, "The module violates the sandbox profile.",
-		"Build it as described in sandbox/DESIGN.md; `lacre module inspect` names the violated rule."},
+		"Build it as described in docs/reference/lowering.md; `lacre module inspect` names the violated rule."},
 	{reason.UnsupportedVersion, codes.FailedPrecondition, false,
 		"The network configuration or the data directory uses a version that this program does not support; the node " +
 			"stops serving.",
