@@ -8,9 +8,11 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -145,5 +147,25 @@ func TestAGatewayCannotUndoAChangeOfTheRegistration(t *testing.T) {
 		if r.Unconfirmed != (i > 0) {
 			t.Errorf("answer %d: Unconfirmed is %t", i, r.Unconfirmed)
 		}
+	}
+}
+
+func TestAMeterTakesTheParametersThatAreInForce(t *testing.T) {
+	p := newRegistrar(t)
+	p.register("pump", p.key, p.tls)
+	now := time.Now()
+	for i, from := range []time.Time{now.Add(-time.Hour), now.Add(time.Hour)} {
+		change := p.ledger.Parameters("pump", from.UnixNano())
+		change.SampleRateMillihertz = 7000 + uint64(i)
+		change.Parameters = []int64{20 + int64(i)}
+		p.ledger.Accept(p.ledger.Sign(change, statetest.Body()))
+	}
+
+	c, err := p.load(p.prove("pump"))
+	must(t, err)
+	stored, err := ReadRegistration(p.dir)
+	must(t, err)
+	if c.SampleRateMillihertz != 7000 || !slices.Equal(stored.Parameters, []int64{20}) {
+		t.Errorf("got %d mHz and the parameters %v, want 7000 mHz and [20]", c.SampleRateMillihertz, stored.Parameters)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
 // steady returns the table of some slots, each with an import of 1 Wh.
@@ -137,6 +139,74 @@ func TestAFileCannotEndBeforeTheRestOfAnInterval(t *testing.T) {
 	for _, last := range []uint64{4, 5} {
 		cut := unzip(file.Content).withRecords(l.treeBefore(0).records("home", 1, last))
 		wantOutcome(t, must(l.verify(cut.zip())), billfile.Incomplete)
+	}
+}
+
+// Counter 2 is captured exactly when slot 8 begins, and counter 3 has that slot.
+func TestAFileMustBeginBeforeItsPeriod(t *testing.T) {
+	l := threeHours(t)
+	l.sendAll(steady(12, 16))
+	_, file := l.file(slots(8, 16))
+	wantComplete(t, file.Verified, 1, 4, 8000)
+
+	fromSecond := unzip(file.Content).withRecords(l.treeBefore(0).records("home", 2, 4))
+	for offset, want := range map[time.Duration]billfile.Outcome{
+		-time.Nanosecond: billfile.Incomplete,
+		0:                billfile.Incomplete,
+		time.Nanosecond:  billfile.Complete,
+	} {
+		v := must(l.verify(fromSecond.withClaim("from", slotTime(8).Add(offset)).zip()))
+		if v.Outcome != want || v.StartUnproven != (want == billfile.Incomplete) {
+			t.Errorf("the period begins %v after the first capture: want %s, but:\n%s", offset, want, v)
+		}
+	}
+}
+
+// Counter 4 is captured within slot 12, so a later counter may add to that slot but not to slot 11.
+func TestAFileMayEndWhereAnUnfinishedIntervalBegins(t *testing.T) {
+	l := threeHours(t)
+	l.waitUntil(slotTime(12).Add(quarter / 3))
+	l.deliver(sign(l.home, steady(12, 13)))
+	l.decommission() // the billing engine then takes slot 12 as final
+	_, file := l.file(slots(0, 12))
+	all := unzip(file.Content).withRecords(l.treeBefore(0).records("home", 1, 4))
+	wantComplete(t, must(l.verify(all.zip())), 1, 4, 12_000)
+
+	longer := all.withClaim("until", slotTime(12).Add(time.Nanosecond))
+	wantOutcome(t, must(l.verify(longer.zip())), billfile.Incomplete)
+}
+
+// Each statement objects to counter 2, which is captured when slot 8 begins.
+func TestEveryKindOfObjectionContestsAFile(t *testing.T) {
+	from := slotTime(8)
+	until := from.Add(time.Second)
+	for name, object := range map[string]func(*ledger){
+		"a doubt about the meter":  func(l *ledger) { l.doubt(record.SubjectMeter("home"), from, until) },
+		"a doubt about the module": func(l *ledger) { l.doubt(record.SubjectAlgorithm(l.Algorithm), from, until) },
+		"a doubt about the registration": func(l *ledger) {
+			registration := digest.Digest(must(state.GetMeter(l.Store, "home")).GetRegistration())
+			l.doubt(record.SubjectStatement(registration), from, until)
+		},
+		"a corrected verification": func(l *ledger) {
+			correction := l.Correction("home", l.registration)
+			correction.Verification = &recordv1.Verification{
+				Certificate:        "certificate",
+				ValidFromUnixNano:  until.UnixNano(),
+				ValidUntilUnixNano: until.AddDate(0, 6, 0).UnixNano(),
+			}
+			l.Accept(l.Sign(correction, statetest.Body()))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := threeHours(t)
+			object(l)
+			_, file := l.file(slots(4, 12))
+			wantOutcome(t, must(l.verify(file.Content)), billfile.Contested)
+
+			headers, list := decodeStatements(unzip(file.Content)["bill.statements"])
+			withheld := unzip(file.Content).withStatements(headers, list[:len(list)-1])
+			wantOutcome(t, must(l.verify(withheld.zip())), billfile.Uncheckable)
+		})
 	}
 }
 

@@ -1,6 +1,7 @@
 package statement_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -30,6 +31,68 @@ func TestParametersAreGivenByName(t *testing.T) {
 	}
 	if _, err = statement.Parameters(&schema, map[string]string{"spacing": "1 m"}, before); err == nil {
 		t.Error("a parameter that the module does not have is taken")
+	}
+}
+
+func TestAnUpgradeTakesDefaultsOnlyForABuiltInModule(t *testing.T) {
+	before := approval.Values(approval.SchemaOf(speed.Schema()).Parameters, speed.DefaultParameters(3000))
+	builtIn := approval.SchemaOf(speed.Schema300())
+	custom := approval.SchemaOf(speed.Schema300())
+	custom.Parameters = append(custom.Parameters, approval.Field{Name: "gain", Unit: "1"})
+	defaults := speed.DefaultParameters300(3000)
+	for _, c := range []struct {
+		name    string
+		schema  *approval.Schema
+		given   map[string]string
+		before  []approval.Value
+		want    []int64
+		refusal string
+	}{
+		{
+			name:   "an upgrade to a built-in module",
+			schema: &builtIn,
+			given:  map[string]string{"channel_delay": "0"},
+			before: before,
+			want:   defaults,
+		},
+		{
+			name:    "an upgrade that leaves an assumption unstated",
+			schema:  &builtIn,
+			before:  before,
+			refusal: "previous module has no channel_delay",
+		},
+		{
+			name:    "an upgrade to a manufacturer's module",
+			schema:  &custom,
+			given:   map[string]string{"channel_delay": "0", "gain": "3"},
+			before:  before,
+			refusal: "channel_delay_expanded_uncertainty (us), sample_rate_expanded_uncertainty (ppm)",
+		},
+		{
+			name:   "a new meter with a manufacturer's module",
+			schema: &custom,
+			given:  map[string]string{"channel_spacing": "3 m", "gain": "3"},
+			want:   slices.Concat(defaults, []int64{3}),
+		},
+	} {
+		got, err := statement.Parameters(c.schema, c.given, c.before)
+		if !slices.Equal(got, c.want) || !strings.Contains(fmt.Sprint(err), c.refusal) {
+			t.Errorf("%s: got %v and the error %v, want %v and the refusal %q", c.name, got, err, c.want, c.refusal)
+		}
+	}
+}
+
+func TestADefaultIsNotTakenInAnotherUnitOrScale(t *testing.T) {
+	for _, field := range []approval.Field{
+		{Name: "min_speed", Unit: "km/h"},
+		{Name: "min_speed", Unit: "mm/s", Scale: -1},
+	} {
+		schema := approval.SchemaOf(speed.Schema())
+		schema.Parameters[speed.ParameterMinSpeed] = field
+		got, err := statement.Parameters(&schema, map[string]string{"channel_spacing": "3 m"}, nil)
+		if err == nil || !strings.Contains(err.Error(), "also needs the parameters min_speed") {
+			t.Errorf("%+v: got %v and the error %v, want a request for min_speed", field, got, err)
+		}
 	}
 }
 

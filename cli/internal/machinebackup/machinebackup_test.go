@@ -251,7 +251,8 @@ func TestALedgerIsNeverSavedAsPlainFiles(t *testing.T) {
 	}
 }
 
-func TestEvidenceInABucket(t *testing.T) {
+// newMachineWithBucket is like newMachine, but the gateway keeps its piece of evidence in the bucket "evidence".
+func newMachineWithBucket(t *testing.T) (*machine, *buckettest.Server) {
 	server := buckettest.New(t)
 	server.Make("evidence", buckettest.Never, 0)
 	server.Keep("evidence", pieceName, sealed)
@@ -260,11 +261,20 @@ func TestEvidenceInABucket(t *testing.T) {
 	text, err := os.ReadFile(m.path(gatewayConfig))
 	m.must(err)
 	m.write(gatewayConfig, strings.Replace(string(text), m.path("srv/ingest/evidence"), location, 1))
-	m.save()
-	store, err := bucket.Open(location)
+	return m, server
+}
+
+func (m *machine) eraseFromBucket(server *buckettest.Server) {
+	store, err := bucket.Open(server.Location("evidence"))
 	m.must(err)
 	defer store.Close()
-	m.must(store.Erase(t.Context(), pieceName))
+	m.must(store.Erase(m.t.Context(), pieceName))
+}
+
+func TestEvidenceInABucket(t *testing.T) {
+	m, server := newMachineWithBucket(t)
+	m.save()
+	m.eraseFromBucket(server)
 	m.save()
 	report := m.replace()
 	if got := server.Versions("evidence", pieceName); len(got) != 1 || !bytes.Equal(got[0], sealed) {

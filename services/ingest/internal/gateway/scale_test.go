@@ -431,6 +431,25 @@ func TestBatchesShrinkForEndorsersThatNeedSecondsForASample(t *testing.T) {
 	})
 }
 
+// One sample takes longer than computingTarget, so a batch that is limited by time alone would leave workers idle.
+func TestABatchHasASampleForEachWorker(t *testing.T) {
+	const workers, samples, perSample = 8, 160, computingTarget * 5 / 4
+	simulate(t, 2, 1, 0, func(t *testing.T, s *simulation) {
+		s.workers = workers
+		s.checking = func(request *computev1.EndorseRequest) time.Duration {
+			rounds := (len(request.GetSamples()) + workers - 1) / workers
+			return time.Duration(rounds) * perSample
+		}
+		s.offer(t, 1, 0) // the gateway learns the number of workers
+		before := s.gateway.Stats().Batches
+		s.offer(t, samples, 0)
+		// The first and the last batch may be partly filled.
+		if batches := s.gateway.Stats().Batches - before; batches < samples/workers || batches > samples/workers+2 {
+			t.Errorf("%d batches for %d samples and %d workers", batches, samples, workers)
+		}
+	})
+}
+
 func TestDistanceCostsNoThroughput(t *testing.T) {
 	const perSecond = 4000
 	simulate(t, 3, 1, 0, func(t *testing.T, s *simulation) {
