@@ -18,6 +18,7 @@ enum { ORDER_NONE, ORDER_PROVISION, ORDER_RETRY, ORDER_DISCARD };
 extern struct order order_page;
 extern uint8_t outbox_region[];
 
+/* The nRF51's flash has no ECC. On a chip with ECC, this memcpy needs a fault handler: see struct lacre_flash. */
 static bool read_region(void *region, uint32_t address, void *bytes, size_t size)
 {
     memcpy(bytes, (const uint8_t *)region + address, size);

@@ -5,6 +5,9 @@
  * Compile lacre_outbox.c and lacre_outbox_journal.c, which describe the layout and its limits. They need no heap.
  * Calls on one outbox must not overlap.
  *
+ * The flash must confine an interrupted programming to the 32 bytes being programmed. Both copies of the state can
+ * share a sector, so on a chip that can corrupt the whole sector, a power cut can leave the outbox DAMAGED.
+ *
  *   1. After every reset, call lacre_outbox_open().
  *   2. lacre_outbox_capture() signs and stores a capture. It does not return the signature.
  *   3. lacre_outbox_next() finds the oldest queued sample. Send it in pieces from lacre_outbox_read().
@@ -32,7 +35,8 @@ struct lacre_flash {
     uint32_t slots;           /* 1 to LACRE_OUTBOX_MAX_SLOTS */
 
     /* Reads at any alignment. An ECC error is not a failure, because a power cut can cause one: return true, with
-     * any bytes. */
+     * any bytes. Some chips, such as STM32s with ECC, raise an NMI or a bus fault when a torn word is read. The fault
+     * handler must then clear the error and let the read continue, or the meter can halt at every start. */
     bool (*read)(void *chip, uint32_t address, void *bytes, size_t size);
     /* Programs 32 bytes at a multiple of 32, once after each erase, from a buffer that is aligned to 8 bytes. This
      * suits every chip whose unit of programming divides 32, and never crosses a program page. */
