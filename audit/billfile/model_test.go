@@ -22,7 +22,8 @@ import (
 // This file is the model of bill files. `make billfiles` runs it with a fresh seed. Its properties:
 //
 //   - A bill file agrees with the ledger and the truth, and no altered file gives another complete amount.
-//   - A complete bill gets a complete file unless the ledger lacks a sample. At least 80 % must.
+//   - A complete bill gets a complete file unless the ledger lacks a sample. At least 80 % of the complete bills
+//     must get one.
 //   - Other zone data never confirm tariff amounts.
 //   - `--today` finds every later counter that contradicts a file. A replica that hides a later counter confirms no
 //     file.
