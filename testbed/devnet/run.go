@@ -59,11 +59,7 @@ func (n *Network) Run(ctx context.Context, log *slog.Logger) (err error) {
 		for _, node := range n.ByRole(role) {
 			service, err := n.open(ctx, node, log)
 			if err != nil {
-				err = fmt.Errorf("node %s: %w", node.ID, err)
-				if errors.Is(err, syscall.EADDRINUSE) {
-					err = remedy.With(err, "stop the program that listens there; a copy of a network has the ports "+
-						"and keys of the original, so run only one of them at a time")
-				}
+				err = explainOpen(node.ID, err)
 				for _, o := range slices.Backward(opened) {
 					err = errors.Join(err, o.Close())
 				}
@@ -76,6 +72,31 @@ func (n *Network) Run(ctx context.Context, log *slog.Logger) (err error) {
 		}
 	}
 	return run.Run(ctx)
+}
+
+// RunNode runs one node from its configuration file until ctx ends. It calls the callback once the node has opened its
+// data and ports. Unlike Run, it does not lock the network's directory.
+func (n *Network) RunNode(ctx context.Context, id string, log *slog.Logger, opened func()) error {
+	node, err := n.Node(id)
+	if err != nil {
+		return err
+	}
+	service, err := n.open(ctx, node, log)
+	if err != nil {
+		return explainOpen(id, err)
+	}
+	opened()
+	return runRestarting(ctx, service, func() (lifecycle.Part, error) { return n.open(ctx, node, log) })
+}
+
+// explainOpen adds the node's id to an error of open, and a remedy if a port is in use.
+func explainOpen(id string, err error) error {
+	err = fmt.Errorf("node %s: %w", id, err)
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return remedy.With(err, "stop the program that listens there; a copy of a network has the ports "+
+			"and keys of the original, so run only one of them at a time")
+	}
+	return err
 }
 
 // runRestarting runs a service, and replaces it with the result of reopen whenever it asks for a restart.

@@ -209,6 +209,7 @@ var NotTimed = map[string][]string{
 		"demo", "dev", "attack run", "bench", "bench endorsers", "bench overload", "bench feed", "bench age",
 		"bench grid",
 	},
+	"it controls the processes of a development network": {"dev kill", "dev start", "dev node"},
 	"it works on a whole data directory, like ledger verify": {
 		"bench audit", "ledger restore", "recovery lock", "recovery draft", "recovery apply",
 		"network backup", "network restore",

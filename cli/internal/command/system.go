@@ -10,7 +10,8 @@ import (
 // unixOnly lists the commands that start nodes or write a replica's data. A replica renames and removes files that are
 // open, and its supervisor stops it with signals. Windows supports neither.
 var unixOnly = []string{
-	"lacre demo", "lacre dev", "lacre attack run", "lacre bench age",
+	"lacre demo", "lacre dev", "lacre dev kill", "lacre dev start", "lacre dev node", "lacre attack run",
+	"lacre bench age",
 	"lacre ledger backup", "lacre ledger join", "lacre ledger restore", "lacre recovery apply", "lacre recovery lock",
 	"lacre network backup", "lacre network restore",
 }

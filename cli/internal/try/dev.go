@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/try/internal/cluster"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/operate/change"
@@ -21,11 +22,12 @@ import (
 
 // dev holds the flags of "dev".
 type dev struct {
-	dir      string
-	ready    bool
-	every    time.Duration
-	verbose  bool
-	ordering notation.Engine
+	dir       string
+	ready     bool
+	every     time.Duration
+	verbose   bool
+	processes bool
+	ordering  notation.Engine
 }
 
 // NewDev returns the command "lacre dev".
@@ -44,6 +46,11 @@ approved and installed, simulated vehicles pass the meter "` + devnet.RoadMeter 
 and the meter "` + devnet.OwnMeter + `" is registered for your own samples. One vehicle in ten
 produces bad signals, so you also see refusals.
 
+With --processes, each node runs as a separate process, which "lacre dev kill"
+kills and "lacre dev start" starts again. A node that exits stays down. Its log
+is processes/NODE.log in the network's directory. All nodes stop with this
+command, which itself runs the web site, the time stamps and the traffic.
+
 --details also prints the nodes' addresses and keys, and the commands for a gRPC
 call, the notified body's office and a mirror.
 
@@ -51,6 +58,7 @@ Use this network only for development: its directory contains all private keys,
 including those of the notified body and the organisations.`,
 		Example: `  lacre dev
   lacre dev --ready
+  lacre dev --ready --processes
   lacre dev --ready --every 1s --network /tmp/network --json`,
 		Args: base.Exactly(0),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -59,6 +67,10 @@ including those of the notified body and the organisations.`,
 			}
 			if d.every < 0 {
 				return base.Usage("--every is %s; want a duration such as 10s, or 0 for no vehicles", d.every)
+			}
+			if d.processes && d.verbose {
+				return base.Usage("--verbose cannot be used with --processes, where each node logs to " +
+					"processes/NODE.log in the network's directory")
 			}
 			return runDev(c.Context(), a, &d, base.Chosen(c, &d.ordering))
 		},
@@ -69,9 +81,11 @@ including those of the notified body and the organisations.`,
 	f.BoolVar(&d.ready, "ready", false, "approve the speed module, register meters and simulate traffic")
 	base.DurationVar(f, &d.every, "every", 10*time.Second,
 		"with --ready: interval between vehicles; 0 for no vehicles")
+	f.BoolVar(&d.processes, "processes", false, "run each node as a process that you can kill and start")
 	base.OrderingVar(c, &d.ordering)
 	f.BoolVarP(&d.verbose, "verbose", "v", false, "show the logs of the nodes")
 	a.Summarising(c)
+	c.AddCommand(newDevKill(a), newDevStart(a), newDevNode(a))
 	return c
 }
 
@@ -86,7 +100,7 @@ func runDev(ctx context.Context, a *base.App, d *dev, engine *notation.Engine) e
 			if a.Brief() {
 				return printDevSummary(a, network, d, created, site)
 			}
-			return printNetwork(a, network, created, site)
+			return printNetwork(a, network, d, created, site)
 		}
 		if d.ready {
 			if err := network.Prepare(ctx); err != nil {
@@ -105,10 +119,17 @@ func runDev(ctx context.Context, a *base.App, d *dev, engine *notation.Engine) e
 	}
 	log := newLogger(a, d.verbose)
 	withSite := func(ctx context.Context) error { return network.WithSite(ctx, log, use) }
-	if err := network.ServeFor(ctx, log, withSite); err != nil || ctx.Err() == nil {
+	resume := "lacre dev --network " + shell.Quoted(d.dir)
+	if d.processes {
+		resume += " --processes"
+		err = serveProcesses(ctx, a, network, withSite)
+	} else {
+		err = network.ServeFor(ctx, log, withSite)
+	}
+	if err != nil || ctx.Err() == nil {
 		return err
 	}
-	a.Say("stopped; \"lacre dev --network %s\" continues the network", shell.Quoted(d.dir))
+	a.Say("stopped; \"%s\" continues the network", resume)
 	return nil
 }
 
@@ -135,7 +156,7 @@ func devMeters(n *devnet.Network) []devMeter {
 }
 
 // printNetwork prints the nodes' addresses and the commands to try.
-func printNetwork(a *base.App, n *devnet.Network, created bool, site string) error {
+func printNetwork(a *base.App, n *devnet.Network, d *dev, created bool, site string) error {
 	bundle, err := change.ReadTrust(n.TrustPath())
 	if err != nil {
 		return err
@@ -149,6 +170,11 @@ func printNetwork(a *base.App, n *devnet.Network, created bool, site string) err
 		return err
 	}
 	meters := devMeters(n)
+	var logs, killing string
+	if d.processes {
+		logs = cluster.Dir(n)
+		killing = processCommands(n) + "\n"
+	}
 	if a.JSON {
 		return json.NewEncoder(a.Out).Encode(struct {
 			*devnet.Network
@@ -161,7 +187,9 @@ func printNetwork(a *base.App, n *devnet.Network, created bool, site string) err
 			Site     string            `json:"site"`
 			Mirror   string            `json:"mirror_config"`
 			TSA      string            `json:"authorities"`
-		}{n, pins, n.Dir, created, n.TrustPath(), bundle.Digest().String(), meters, site, mirror, n.AuthoritiesPath()})
+			Logs     string            `json:"logs,omitempty"`
+		}{n, pins, n.Dir, created, n.TrustPath(), bundle.Digest().String(), meters, site, mirror, n.AuthoritiesPath(),
+			logs})
 	}
 	var b strings.Builder
 	word := "continues"
@@ -187,7 +215,7 @@ func printNetwork(a *base.App, n *devnet.Network, created bool, site string) err
 	fmt.Fprintf(&b, "office   to work as the notified body in a browser, run this in another terminal:\n"+
 		"         lacre office --network %s --key %s --key %s\n", shell.Quoted(n.Dir),
 		shell.Quoted(n.KeyPath(devnet.NotifiedBody)), shell.Quoted(n.KeyPath(devnet.Manufacturer)))
-	fmt.Fprintf(&b, "\n%s\n%s\nready; Ctrl-C stops the network\n", toTry(n, meters), toMirror(mirror))
+	fmt.Fprintf(&b, "\n%s\n%s\n%sready; Ctrl-C stops the network\n", toTry(n, meters), toMirror(mirror), killing)
 	_, err = a.Out.Write([]byte(base.Plain(b.String())))
 	return err
 }

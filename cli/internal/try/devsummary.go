@@ -36,7 +36,11 @@ func printDevSummary(a *base.App, n *devnet.Network, d *dev, created bool, site 
 	}
 	const heading = "Try in another terminal (--details has addresses, keys and more commands):"
 	traffic := d.ready && d.every > 0
-	return a.Print(nil, heading+"\n  "+strings.Join(firstCommands(n, prepared, traffic), "\n  ")+"\n")
+	text := heading + "\n  " + strings.Join(firstCommands(n, prepared, traffic), "\n  ") + "\n"
+	if d.processes {
+		text += processCommands(n)
+	}
+	return a.Print(nil, text)
 }
 
 // firstCommands returns a few commands to paste. Each names the network or its trust bundle, because the other
