@@ -25,9 +25,10 @@ PORTED := ./cli/cmd/lacre ./meter/... ./examples/meter-go
 ##@ Suites: tutorials, examples and other software
 
 .PHONY: tutorial-short
-tutorial-short: build ## run the commands in the README, the first tutorial and the integrators' tutorial
+tutorial-short: build ## run the commands in the README, and in the first, the cluster's and the integrators' tutorial
 	docs/tutorials/first-measurement.sh bin/lacre
 	docs/tutorials/pasted.sh bin/lacre $(wildcard bin/buf)
+	docs/tutorials/cluster.sh bin/lacre
 	docs/tutorials/integrate.sh bin/lacre
 
 .PHONY: tutorial

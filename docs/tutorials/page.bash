@@ -33,19 +33,34 @@ finish() {
 trap finish EXIT
 
 # Convert the page to a script: run its sh blocks, save its other blocks, and start the network where the reader does.
+# A block after "until the output has `TEXT`:" is repeated.
 awk -F '`' '
-  /^```$/ {if (language && language != "sh") print "END_OF_FILE"; language = ""}
+  /^```$/ {if (language && language != "sh") print "END_OF_FILE"; language = wanted = ""}
+  language == "sh" && sub(/^lacre dev --/, "--") {print "start_network " $0; next}
+  language == "sh" && wanted {print "repeat_until \"" wanted "\" " $0; next}
   language {print; next}
   /^Save this as / {file = $2}
+  /until the output has `[^`]*`:$/ {wanted = $(NF - 1)}
   /^In a second terminal/ {print "start_network"}
   /^```./ {language = $4; if (language != "sh") print "cat >" file " <<\\END_OF_FILE"}
 ' "$page" >commands.sh
 
-start_network() {
-  lacre dev >"$work/dev.out" 2>"$work/dev.log" &
+start_network() { # start_network [FLAG...]
+  lacre dev "$@" ${ORDERING:+--ordering "$ORDERING"} >"$work/dev.out" 2>"$work/dev.log" &
   dev=$!
   dev_ready "$dev" "$work/dev.out"
   cp "$work/dev.out" . # for a page that keeps it
+}
+
+repeat_until() { # repeat_until TEXT COMMAND...: ignores the command's exit code, and prints its last output
+  soon --while "$dev" prints "$@"
+  cat "$work/said"
+}
+prints() { # prints TEXT COMMAND...
+  local printed
+  printed=$("${@:2}" 2>&1) || true
+  echo "$printed"
+  grep -qwF "$1" <<<"$printed"
 }
 
 mkdir empty

@@ -44,8 +44,8 @@ func processCommands(n *devnet.Network) string {
 	}
 	at := " --network " + shell.Quoted(below(here, n.Dir))
 	return "Each node is a process, and logs to " + filepath.Join(below(here, cluster.Dir(n)), "NODE.log") + ".\n" +
-		"List the replicas, kill the leader or any NODE, and start what is down:\n" +
-		"  lacre status --details" + at + "\n" +
+		"See which replica leads, kill it or any NODE, and start what is down:\n" +
+		"  lacre status" + at + "\n" +
 		"  lacre dev kill " + cluster.Leader + at + "\n" +
 		"  lacre dev start" + at + "\n"
 }
