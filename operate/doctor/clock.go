@@ -3,7 +3,6 @@ package doctor
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -36,20 +35,11 @@ func (x *examination) clocks(ctx context.Context, replicas []*contact) {
 		return
 	}
 	_ = sleep.For(ctx, nextStamp) // if ctx has ended, the queries below fail
-	ctx, cancel := context.WithTimeout(ctx, x.Timeout)
-	defer cancel()
 	before := make([]*ledgerv1.GetStatusResponse, len(doubted))
-	var asking sync.WaitGroup
 	for i, c := range doubted {
 		before[i] = c.status
-		asking.Go(func() {
-			if status, err := ledgerv1.NewLedgerServiceClient(c.connection).GetStatus(ctx,
-				&ledgerv1.GetStatusRequest{}); err == nil {
-				c.status, c.answeredAt = status, x.Now()
-			}
-		})
 	}
-	asking.Wait()
+	x.askAgain(ctx, doubted)
 	for i, c := range doubted {
 		x.clockAgain(c, before[i])
 	}

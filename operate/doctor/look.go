@@ -49,6 +49,27 @@ func (x *examination) look(ctx context.Context, contacts []*contact) {
 	asking.Wait()
 }
 
+// askAgain updates the status of each replica that has answered before. If a request fails, the earlier status stays.
+func (x *examination) askAgain(ctx context.Context, replicas []*contact) {
+	ctx, cancel := context.WithTimeout(ctx, x.Timeout)
+	defer cancel()
+	var asking sync.WaitGroup
+	for _, c := range replicas {
+		if c.status == nil {
+			continue
+		}
+		asking.Go(func() {
+			status, err := ledgerv1.NewLedgerServiceClient(c.connection).GetStatus(ctx,
+				&ledgerv1.GetStatusRequest{WithParticipation: true})
+			if err == nil {
+				c.status = status
+				c.answeredAt = x.Now()
+			}
+		})
+	}
+	asking.Wait()
+}
+
 // probePort checks whether a port is open, and which TLS key it presents.
 func probePort(ctx context.Context, address string) (d probeResult) {
 	raw, err := sockets.Dial(ctx, net.Dialer{}, address)

@@ -100,7 +100,7 @@ func (x *examination) network(ctx context.Context) {
 	}
 	x.consistency(ctx, replicas)
 	replicas = x.members(replicas, snapshot)
-	x.reports = reportsOf(configOf(snapshot, replicas), replicas)
+	x.reports = x.gatherReports(ctx, configOf(snapshot, replicas), replicas)
 	x.standings = x.replicas(replicas)
 	x.standing(replicas, snapshot)
 	x.clocks(ctx, replicas)

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,12 +10,16 @@ import (
 
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/operate/health"
 )
 
 // missingAtOnce is a shorter limit that replaces health.MissingAfter for a replica that also fails to answer our own
 // request.
 const missingAtOnce = 4 * time.Second
+
+// askInterval is the pause between the requests of gatherReports.
+const askInterval = 500 * time.Millisecond
 
 // reports holds what the configuration's replicas report about each other. No single report is decisive,
 // because its author may be lying or may itself be cut off.
@@ -37,6 +42,44 @@ func reportsOf(config *recordv1.NetworkConfig, contacts []*contact) reports {
 		}
 	}
 	return r
+}
+
+// gatherReports is like reportsOf, but allows for a replica that has just stopped, whose last cosignature is still
+// recent. While it would count a replica that has not answered, it asks the others again, until that replica has
+// either cosigned again or gone missing.
+func (x *examination) gatherReports(ctx context.Context, config *recordv1.NetworkConfig, replicas []*contact) reports {
+	first := reportsOf(config, replicas)
+	newest := first
+	for waited := time.Duration(0); waited < missingAtOnce+2*nextStamp; waited += askInterval {
+		if !newest.countsUnheardSince(first) || sleep.For(ctx, askInterval) != nil {
+			break
+		}
+		x.askAgain(ctx, replicas)
+		newest = reportsOf(config, replicas)
+	}
+	return newest
+}
+
+// countsUnheardSince reports whether r counts a replica that has neither answered nor cosigned since earlier.
+func (r reports) countsUnheardSince(earlier reports) bool {
+	return slices.ContainsFunc(r.replicas, func(id string) bool {
+		judged := r.judge(id)
+		counted := judged.Signs && !judged.Unconfirmed
+		return counted && !judged.Answers && r.newestStamp(id) <= earlier.newestStamp(id)
+	})
+}
+
+// newestStamp returns the time of the newest cosignature by a replica that any report has.
+func (r reports) newestStamp(id string) uint64 {
+	var newest uint64
+	for _, status := range r.by {
+		for _, c := range status.GetCosigners() {
+			if c.GetNodeId() == id {
+				newest = max(newest, c.GetTimestampUnix())
+			}
+		}
+	}
+	return newest
 }
 
 // maxFaulty returns the number of Byzantine replicas that the network tolerates.
