@@ -71,8 +71,8 @@ func (x *examination) standing(replicas []*contact, snapshot *follower.Snapshot)
 	}
 	if ids, none := leaders[""]; none {
 		x.add(networkNode, "leader", Warn,
-			"wait: electing a leader takes a second or two; if it takes longer, check that the replicas can reach each "+
-				"other's raft_listen address", "%s have no leader", strings.Join(ids, ", "))
+			"start any replica that is down; an election then takes a second or two; if it takes longer, check that "+
+				"the replicas can reach each other's raft_listen address", "%s have no leader", strings.Join(ids, ", "))
 	} else if len(leaders) > 1 {
 		x.add(networkNode, "leader", Warn, "the leader may be changing: run this command again",
 			"the replicas report %d different leaders", len(leaders))

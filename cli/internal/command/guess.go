@@ -18,7 +18,7 @@ var instead = map[string]string{
 	"completeness list":   `"lacre meter silence" lists the meters that may lack measurements`,
 	"dev list":            `"lacre node list" lists the nodes`,
 	"dev show":            `"lacre status" shows which nodes answer`,
-	"dev stop":            `Ctrl-C stops the network, and "lacre dev kill NODE" kills one node of "lacre dev --processes"`,
+	"dev stop":            `Ctrl-C stops the network; with --processes, "lacre dev kill NODE" kills one node`,
 	"health":              `use "lacre status" or "lacre doctor"`,
 	"key list":            `keys are files; use "lacre key show FILE", or "lacre trust show" for the network's keys`,
 	"ledger list":         `use "lacre status" for the replicas, or "lacre receipt list METER" for measurements`,

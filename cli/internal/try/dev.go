@@ -119,9 +119,7 @@ func runDev(ctx context.Context, a *base.App, d *dev, engine *notation.Engine) e
 	}
 	log := newLogger(a, d.verbose)
 	withSite := func(ctx context.Context) error { return network.WithSite(ctx, log, use) }
-	resume := "lacre dev --network " + shell.Quoted(d.dir)
 	if d.processes {
-		resume += " --processes"
 		err = serveProcesses(ctx, a, network, withSite)
 	} else {
 		err = network.ServeFor(ctx, log, withSite)
@@ -129,8 +127,20 @@ func runDev(ctx context.Context, a *base.App, d *dev, engine *notation.Engine) e
 	if err != nil || ctx.Err() == nil {
 		return err
 	}
-	a.Say("stopped; \"%s\" continues the network", resume)
+	a.Say("stopped; \"%s\" continues the network", d.commandLine())
 	return nil
+}
+
+// commandLine returns the command that runs the same network in the same way.
+func (d *dev) commandLine() string {
+	line := "lacre dev --network " + shell.Quoted(d.dir)
+	if d.ready {
+		line += " --ready --every " + d.every.String()
+	}
+	if d.processes {
+		line += " --processes"
+	}
+	return line
 }
 
 // devMeter lists the paths of a meter's files, for the JSON output.

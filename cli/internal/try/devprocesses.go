@@ -2,7 +2,9 @@ package try
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -25,7 +27,8 @@ func serveProcesses(ctx context.Context, a *base.App, n *devnet.Network, use fun
 	s := cluster.Supervisor{
 		Network: n,
 		Command: func(id string) *exec.Cmd {
-			return exec.Command(self, "dev", "node", id, "--network", n.Dir) //nolint:gosec,noctx // the supervisor ends it.
+			//nolint:gosec,noctx // the supervisor ends it.
+			return exec.Command(self, "dev", "node", id, "--network", n.Dir)
 		},
 		Exited: func(node cluster.Node, state *os.ProcessState) {
 			a.Say("%s is down (%v); to start it: lacre dev start %[1]s --network %[3]s", node.ID, state,
@@ -116,6 +119,9 @@ func onNetwork(a *base.App, c *cobra.Command,
 	c.Flags().StringVar(&dir, "network", base.DefaultNetworkDir, "`directory` of the network, as given to \"lacre dev\"")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		n, err := devnet.Load(dir)
+		if errors.Is(err, fs.ErrNotExist) {
+			return base.NoNetwork("")
+		}
 		if err != nil {
 			return err
 		}
