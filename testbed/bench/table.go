@@ -33,7 +33,7 @@ func (r *Report) Name() string {
 		{c.BlockInterval > 0 && c.BlockInterval != d.BlockInterval, "blocks every " + c.BlockInterval.String()},
 		{c.BlockInterval < 0, "not paced"},
 		{c.Backlog > 0, fmt.Sprintf("%.0f %% backlog", 100*c.Backlog)},
-		{r.Killed != "", "leader killed"},
+		{r.Killed != "", r.Killed + " killed"},
 		{slices.ContainsFunc(r.Warnings, warnsOfBacklog), "not steady"},
 	} {
 		if w.differs {
