@@ -21,10 +21,11 @@ static inline i64 lacre_round(double x, i32 refusal) {
 
 #define LACRE_IS_FLOAT(x) (__builtin_classify_type(x) == __builtin_classify_type(0.0))
 #define LACRE_IS_WHOLE_CONSTANT(x) (__builtin_constant_p(x) ? x >= -0x1p63 && x < 0x1p63 && x == (i64)x : 0)
-#define LACRE_WHOLE(argument) \
+#define LACRE_REQUIRE_WHOLE(argument) \
   ({ \
     const __auto_type lacre_argument = +(argument); \
     _Static_assert(!LACRE_IS_FLOAT(lacre_argument) || LACRE_IS_WHOLE_CONSTANT(lacre_argument), \
                    "this helper takes only whole numbers: convert with lacre_round, or use <math.h>"); \
-    lacre_argument; \
   })
+// The compiler checks the branch that is not chosen, but generates no code for it, so a module keeps its bytes.
+#define LACRE_WHOLE(argument) __builtin_choose_expr(1, (argument), LACRE_REQUIRE_WHOLE(argument))
