@@ -70,6 +70,9 @@ func faultsOf(replicas int) int { return (replicas - 1) / 3 }
 
 func (m *members) include(number uint64) bool { return m.ids[number] != "" }
 
+// leaderOf returns the member that leads a view.
+func (m *members) leaderOf(view uint64) uint64 { return m.numbers[view%uint64(len(m.numbers))] }
+
 // encode returns the membership's identifier (since) in 8 bytes, followed by each member's node id and key, each
 // preceded by its length in 2 bytes.
 func (m *members) encode() []byte {

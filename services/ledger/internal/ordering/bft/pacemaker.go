@@ -26,6 +26,7 @@ type pacemaker struct {
 
 	outvotedAt time.Time // time since which the others have wanted a later view; zero if they do not want one
 	askedAt    time.Time // when the others were last asked for their state
+	laggingAt  time.Time // time since which the library has not been in the view that has begun; zero if it is
 }
 
 type complaint struct {
@@ -74,7 +75,7 @@ func (s *session) pace(now time.Time) (why string) {
 	if !at.changing() {
 		c := p.complaint.Load()
 		if c == nil || c.view <= at.begun {
-			return ""
+			return s.joinOthers(at)
 		}
 		since = c.at
 		// The library stops voting when it complains. The others keep the complaint, and a new session votes again.
@@ -86,8 +87,8 @@ func (s *session) pace(now time.Time) (why string) {
 	if now.Sub(since) < s.timing.Collect {
 		return ""
 	}
-	if view := s.views.inbox.reached(s.members.faults+1, at.next); view > at.begun && view >= at.promised {
-		return s.jump(viewBegun(view, at.next-1))
+	if why := s.joinOthers(at); why != "" {
+		return why
 	}
 	if now.Sub(p.askedAt) >= s.timing.Collect {
 		p.askedAt = now
@@ -98,11 +99,42 @@ func (s *session) pace(now time.Time) (why string) {
 	return ""
 }
 
+// lags reports whether the library has failed to enter the view that has begun. Its controller is then deadlocked.
+// The type progress misses that deadlock if the view changer delivers a decision meanwhile (viewchanger.go,
+// deliverDecision).
+func (s *session) lags(now time.Time) bool {
+	p, at, leader := &s.pacemaker, s.views.load(), s.leader()
+	if leader == 0 || at.changing() || leader == s.members.leaderOf(at.begun) {
+		p.laggingAt = time.Time{}
+		return false
+	}
+	if p.laggingAt.IsZero() {
+		p.laggingAt = now
+	}
+	return now.Sub(p.laggingAt) > s.timing.Stuck
+}
+
+// joinOthers moves the replica to a later view that F+1 others report. It returns the reason for replacing the
+// session, or "" if there is no such view.
+func (s *session) joinOthers(at position) (why string) {
+	view := s.views.inbox.reached(s.members.faults+1, at.next)
+	if view <= at.begun || view < at.promised {
+		return ""
+	}
+	return s.jump(viewBegun(view, at.next-1))
+}
+
+// askForViews asks the others to report their view. A leader that missed its replacement never complains, and its
+// library asks only once (heartbeatmonitor.go, handleHeartBeatResponse), so an idle replica asks regularly.
+func (s *session) askForViews() {
+	s.broadcast(&protos.Message{Content: &protos.Message_StateTransferRequest{
+		StateTransferRequest: new(protos.StateTransferRequest)}})
+}
+
 // resend asks the others for their state and repeats the view data. If the view change has timed out, it also asks for
 // the following view.
 func (s *session) resend(at viewState, timedOut bool) {
-	s.broadcast(&protos.Message{Content: &protos.Message_StateTransferRequest{
-		StateTransferRequest: new(protos.StateTransferRequest)}})
+	s.askForViews()
 	if last := s.pacemaker.viewData.Load(); last != nil && at.changing() {
 		s.SendConsensus(last.to, last.message)
 	}

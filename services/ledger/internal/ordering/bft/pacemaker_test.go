@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -196,6 +197,90 @@ func TestAReplicaFindsTheViewOfAnIdleNetwork(t *testing.T) {
 	old := c.leader(c.ids...)
 	c.replaceLeader(c.others(late)...)
 	c.successor(old, c.ids...)
+}
+
+// A leader that missed its replacement has no reason to complain, and the library asks for the others' view only once.
+func TestAReplicaFindsTheViewAlthoughTheFirstAnswersAreLost(t *testing.T) {
+	t.Parallel()
+	for role, turn := range map[string]int{"leader": 0, "follower": 3} {
+		t.Run(role, func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, "a", "b", "c", "d")
+			late := c.inTurn()[turn]
+			var answered sync.Map // the nodes whose first answer about a later view was lost
+			c.drop(func(from, to string, m *protos.Message) bool {
+				if to == late && m.GetStateTransferResponse().GetViewNum() > 0 {
+					_, again := answered.LoadOrStore(from, true)
+					return !again
+				}
+				return to == late && (m.GetViewChange() != nil || m.GetNewView() != nil)
+			})
+			c.start(c.ids...)
+			c.submit("a", "before")
+			c.same("before", c.ids...)
+			old := c.leader(c.ids...)
+			c.replaceLeader(c.others(late)...)
+			c.successor(old, c.ids...)
+		})
+	}
+}
+
+// lineOrder makes the goroutines of one session log some lines in a given order.
+type lineOrder struct {
+	session atomic.Pointer[session]
+	after   map[string]string // maps a part of a line to a part of the line that it waits for
+
+	mu     sync.Mutex
+	logged []string
+}
+
+func (o *lineOrder) has(part string) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return slices.ContainsFunc(o.logged, func(line string) bool { return strings.Contains(line, part) })
+}
+
+// log blocks until the line is due, or the session has ended.
+func (o *lineOrder) log(line string) {
+	s := o.session.Load()
+	if s == nil {
+		return
+	}
+	o.mu.Lock()
+	o.logged = append(o.logged, line)
+	o.mu.Unlock()
+	for part, awaited := range o.after {
+		for strings.Contains(line, part) && !o.has(awaited) {
+			if !pause(s.ctx, time.Millisecond) {
+				return
+			}
+		}
+	}
+}
+
+// The library's controller deadlocks if its view is aborted just as it decides. If the view changer then delivers the
+// same decision, the library seems to have continued, but it never enters the new view.
+func TestALibraryThatStaysInTheOldViewIsStartedAgain(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, "a", "b", "c", "d")
+	late := c.inTurn()[0]
+	order := &lineOrder{after: map[string]string{
+		"Deciding on seq":                            "Aborting current view",
+		"Delivering to app from Controller":          "Delivering end to app from deliverDecision",
+		"Delivering end to app from deliverDecision": "delivered proposal",
+	}}
+	c.nodes[late].seams.line = order.log
+	c.start(c.ids...)
+	c.submit("a", "before")
+	c.same("before", c.ids...)
+	old := c.leader(c.ids...)
+	order.session.Store(c.nodes[late].engine.sessions.present.Load())
+	c.submit("a", "crossed")
+	c.same("crossed", c.others(late)...)
+	c.replaceLeader(c.others(late)...)
+	c.successor(old, c.ids...)
+	c.submit(late, "after")
+	c.same("after", c.ids...)
 }
 
 func TestAReplicaSkipsTheViewChangesThatItMissed(t *testing.T) {

@@ -73,6 +73,9 @@ func (e *Engine) watch(s *session) (why string) {
 			if s.progress.stuck(now) {
 				return "it is blocked after a decision"
 			}
+			if s.lags(now) {
+				return "it has not entered the new view"
+			}
 			if why := s.pace(now); why != "" {
 				return why
 			}
@@ -105,6 +108,7 @@ func (e *Engine) watch(s *session) (why string) {
 				return "requests are pending and nothing is decided"
 			} else if s.leader() != 0 {
 				go s.repeat()
+				go s.askForViews()
 				go s.fetchMissed(s.timing.Stuck)
 			}
 		case <-e.ctx.Done():
