@@ -27,6 +27,7 @@ type reports struct {
 	by       map[string]*ledgerv1.GetStatusResponse // by node id
 	replicas []string
 	quorum   int
+	unheard  []string // replicas that do not answer, and whose next cosignature was awaited in vain
 }
 
 // reportsOf collects the reports. It accepts one per TLS key, and only under the replica's known id.
@@ -46,40 +47,53 @@ func reportsOf(config *recordv1.NetworkConfig, contacts []*contact) reports {
 
 // gatherReports is like reportsOf, but allows for a replica that has just stopped, whose last cosignature is still
 // recent. While it would count a replica that has not answered, it asks the others again, until that replica has
-// either cosigned again or gone missing.
+// either cosigned again or gone missing. If neither happens in time, the replica is unconfirmed.
 func (x *examination) gatherReports(ctx context.Context, config *recordv1.NetworkConfig, replicas []*contact) reports {
 	first := reportsOf(config, replicas)
 	newest := first
 	for waited := time.Duration(0); waited < missingAtOnce+2*nextStamp; waited += askInterval {
-		if !newest.countsUnheardSince(first) || sleep.For(ctx, askInterval) != nil {
+		if len(newest.unheardSince(first)) == 0 || sleep.For(ctx, askInterval) != nil {
 			break
 		}
 		x.askAgain(ctx, replicas)
 		newest = reportsOf(config, replicas)
 	}
+	newest.unheard = newest.unheardSince(first)
 	return newest
 }
 
-// countsUnheardSince reports whether r counts a replica that has neither answered nor cosigned since earlier.
-func (r reports) countsUnheardSince(earlier reports) bool {
-	return slices.ContainsFunc(r.replicas, func(id string) bool {
+// unheardSince returns the replicas that r counts although they have neither answered nor cosigned since earlier. A new
+// cosignature needs more witnesses than there may be liars.
+func (r reports) unheardSince(earlier reports) (ids []string) {
+	for _, id := range r.replicas {
 		judged := r.judge(id)
-		counted := judged.Signs && !judged.Unconfirmed
-		return counted && !judged.Answers && r.newestStamp(id) <= earlier.newestStamp(id)
-	})
+		if judged.Answers || !judged.Signs || judged.Unconfirmed {
+			continue
+		}
+		var known uint64
+		for _, stamp := range earlier.stampsOf(id) {
+			known = max(known, stamp)
+		}
+		newer := slices.DeleteFunc(r.stampsOf(id), func(stamp uint64) bool { return stamp <= known })
+		if len(newer) <= r.maxFaulty() {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
-// newestStamp returns the time of the newest cosignature by a replica that any report has.
-func (r reports) newestStamp(id string) uint64 {
-	var newest uint64
+// stampsOf returns the time of a replica's newest cosignature according to each witness.
+func (r reports) stampsOf(id string) (stamps []uint64) {
 	for _, status := range r.by {
+		var newest uint64
 		for _, c := range status.GetCosigners() {
 			if c.GetNodeId() == id {
 				newest = max(newest, c.GetTimestampUnix())
 			}
 		}
+		stamps = append(stamps, newest)
 	}
-	return newest
+	return stamps
 }
 
 // maxFaulty returns the number of Byzantine replicas that the network tolerates.
@@ -187,6 +201,9 @@ func (r reports) judge(id string) health.Replica {
 		judged.Why = objection
 	case own.GetStandsStill() && !r.standsStill():
 		judged.Why = "it reports that it makes no progress"
+	case slices.Contains(r.unheard, id):
+		judged.Signs, judged.Unconfirmed = true, true
+		judged.Why = "it does not answer, and too few replicas report a new cosignature"
 	case vouching >= r.quorum, vouching > r.maxFaulty() && len(against) == 0:
 		judged.Signs = true
 	default:

@@ -1,6 +1,8 @@
 package doctor
 
 import (
+	"context"
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,7 +12,10 @@ import (
 
 // reported builds the reports of the replicas a, b, ... Each row has a letter for each replica, and is empty if its
 // author does not answer. A trailing "!" means that the author stands still.
-func reported(quorum uint32, rows ...string) reports {
+func reported(quorum uint32, rows ...string) reports { return reportsOf(answered(quorum, rows...)) }
+
+// answered returns the configuration and the contacts from which reported builds its result.
+func answered(quorum uint32, rows ...string) (*recordv1.NetworkConfig, []*contact) {
 	const now = 1_000_000
 	views := map[rune]struct {
 		participation ledgerv1.Participation
@@ -43,7 +48,7 @@ func reported(quorum uint32, rows ...string) reports {
 		}
 		contacts = append(contacts, c, c) // a replica may be known at two addresses
 	}
-	return reportsOf(config, contacts)
+	return config, contacts
 }
 
 func TestParticipation(t *testing.T) {
@@ -91,6 +96,36 @@ func TestParticipation(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestASilentReplicaIsNotCountedIfTheWaitEndsWithoutNews(t *testing.T) {
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	config, contacts := answered(3, "+++F", "+++F", "+++F", "") // d stopped while its clock was fast
+	gathered := new(examination).gatherReports(ended, config, contacts)
+	if d := gathered.judge("d"); !d.Unconfirmed {
+		t.Errorf("d is %+v, want unconfirmed", d)
+	}
+	if a := gathered.judge("a"); !a.Signs || a.Unconfirmed {
+		t.Errorf("a is %+v, want counted", a)
+	}
+}
+
+func TestALiarCannotReportANewCosignatureAlone(t *testing.T) {
+	first := reported(3, "++++", "++++", "++++", "")
+	for name, c := range map[string]struct {
+		later reports
+		want  []string
+	}{
+		"no news":       {first, []string{"d"}},
+		"one witness":   {reported(3, "+++F", "++++", "++++", ""), []string{"d"}},
+		"two witnesses": {reported(3, "+++F", "+++F", "++++", ""), nil},
+		"it is missing": {reported(3, "+++s", "+++s", "+++s", ""), nil},
+	} {
+		if got := c.later.unheardSince(first); !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}
 }
