@@ -62,8 +62,8 @@ func (x *examination) gatherReports(ctx context.Context, config *recordv1.Networ
 	return newest
 }
 
-// unheardSince returns the replicas that r counts although they have neither answered nor cosigned since earlier. A new
-// cosignature needs more witnesses than there may be liars.
+// unheardSince returns the replicas that r counts although they have neither answered nor cosigned since earlier.
+// A new cosignature needs more witnesses than there may be liars.
 func (r reports) unheardSince(earlier reports) (ids []string) {
 	for _, id := range r.replicas {
 		judged := r.judge(id)

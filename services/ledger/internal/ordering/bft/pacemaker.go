@@ -103,7 +103,9 @@ func (s *session) pace(now time.Time) (why string) {
 // The type progress misses that deadlock if the view changer delivers a decision meanwhile (viewchanger.go,
 // deliverDecision).
 func (s *session) lags(now time.Time) bool {
-	p, at, leader := &s.pacemaker, s.views.load(), s.leader()
+	p := &s.pacemaker
+	at := s.views.load()
+	leader := s.leader()
 	if leader == 0 || at.changing() || leader == s.members.leaderOf(at.begun) {
 		p.laggingAt = time.Time{}
 		return false

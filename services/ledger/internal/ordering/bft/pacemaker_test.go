@@ -184,32 +184,25 @@ func TestTheLeaderAfterNextTakesOver(t *testing.T) {
 	c.same("in the third view", running...)
 }
 
+// A leader that missed its replacement has no reason to complain, and the library asks for the others' view only once.
 func TestAReplicaFindsTheViewOfAnIdleNetwork(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, "a", "b", "c", "d")
-	late := c.inTurn()[3]
-	c.drop(func(_, to string, m *protos.Message) bool {
-		return to == late && (m.GetViewChange() != nil || m.GetNewView() != nil)
-	})
-	c.start(c.ids...)
-	c.submit("a", "before")
-	c.same("before", c.ids...)
-	old := c.leader(c.ids...)
-	c.replaceLeader(c.others(late)...)
-	c.successor(old, c.ids...)
-}
-
-// A leader that missed its replacement has no reason to complain, and the library asks for the others' view only once.
-func TestAReplicaFindsTheViewAlthoughTheFirstAnswersAreLost(t *testing.T) {
-	t.Parallel()
-	for role, turn := range map[string]int{"leader": 0, "follower": 3} {
-		t.Run(role, func(t *testing.T) {
+	for name, test := range map[string]struct {
+		turn  int  // the late replica's turn to lead
+		lossy bool // whether the first answers to its question are lost
+	}{
+		"follower":               {3, false},
+		"follower, answers lost": {3, true},
+		"leader":                 {0, false},
+		"leader, answers lost":   {0, true},
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, "a", "b", "c", "d")
-			late := c.inTurn()[turn]
+			late := c.inTurn()[test.turn]
 			var answered sync.Map // the nodes whose first answer about a later view was lost
 			c.drop(func(from, to string, m *protos.Message) bool {
-				if to == late && m.GetStateTransferResponse().GetViewNum() > 0 {
+				if test.lossy && to == late && m.GetStateTransferResponse().GetViewNum() > 0 {
 					_, again := answered.LoadOrStore(from, true)
 					return !again
 				}
