@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,17 +45,20 @@ const (
 )
 
 // nextChange returns the next step from the present members to the wanted ones. It is a pure function. Additions come
-// before removals, so that the number of voters never falls below the smaller of the old and new numbers. A voter that
-// is to become a non-voter is removed and added again.
+// first, because a promotion can wait forever for a lost node whose successor must join. Removals come last, so that
+// the number of voters never falls below the smaller of the old and new numbers. A voter that is to become a non-voter
+// is removed and added again.
 func nextChange(present, wanted []Member, self string) change {
 	find := func(members []Member, id string) int {
 		return slices.IndexFunc(members, func(m Member) bool { return m.ID == id })
 	}
 	for _, m := range wanted {
-		switch i := find(present, m.ID); {
-		case i < 0:
+		if find(present, m.ID) < 0 {
 			return change{addNonvoter, m.ID}
-		case m.Voter && !present[i].Voter:
+		}
+	}
+	for _, m := range wanted {
+		if m.Voter && !present[find(present, m.ID)].Voter {
 			return change{promote, m.ID}
 		}
 	}
@@ -95,6 +99,7 @@ func (e *Engine) SetMembers(ctx context.Context, members []Member) error {
 		if !e.IsLeader() {
 			return e.notLeader()
 		}
+		e.sortByProgress(wanted)
 		next := nextChange(e.Members(), wanted, e.config.NodeID)
 		if next.what == noChange {
 			return nil
@@ -103,6 +108,15 @@ func (e *Engine) SetMembers(ctx context.Context, members []Member) error {
 			return err
 		}
 	}
+}
+
+// sortByProgress puts the members with the longest logs first, so that a lost node is the last to be promoted.
+func (e *Engine) sortByProgress(members []Member) {
+	reached := make(map[string]uint64)
+	for _, m := range members {
+		reached[m.ID], _ = e.transport.reached(m.ID)
+	}
+	slices.SortStableFunc(members, func(a, b Member) int { return cmp.Compare(reached[b.ID], reached[a.ID]) })
 }
 
 func (e *Engine) change(ctx context.Context, next change) error {

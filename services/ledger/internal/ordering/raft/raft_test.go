@@ -344,6 +344,28 @@ func testSetMembers(t *testing.T) {
 	}
 }
 
+func TestALostNonvoterHoldsNoOtherMemberUp(t *testing.T) { simulate(t, testALostNonvoterHoldsNoOtherMemberUp) }
+
+// Node d is lost before its promotion, so no call can finish. Each must still do what it can for the others.
+func testALostNonvoterHoldsNoOtherMemberUp(t *testing.T) {
+	ids := []string{"a", "b", "c"}
+	c := newCluster(t, nil, ids...)
+	c.start(ids...)
+	c.propose("first", ids...)
+	for _, id := range []string{"d", "e", "f"} {
+		c.prepare(id)
+	}
+	c.start("e", "f")
+	testwait.Until(t, "e follows and f votes", func() error {
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		defer cancel()
+		leader := c.leader(ids...).engine
+		err := leader.SetMembers(ctx, membersIn("a b c d e- f"))
+		got := leader.Members()
+		return testwait.Want(slices.Equal(got, membersIn("a b c d- e- f")), "the members are %v: %v", got, err)
+	})
+}
+
 func TestNextChange(t *testing.T) {
 	for _, c := range []struct {
 		present, wanted string
@@ -357,6 +379,7 @@ func TestNextChange(t *testing.T) {
 		{"a b c d", "a b c d-", change{remove, "d"}},
 		{"a b c", "b c a-", change{handOver, "a"}},
 		{"a b c d-", "a b c d", change{promote, "d"}},
+		{"a b c d-", "a b c d e-", change{addNonvoter, "e"}},
 		{"a b c", "b c d", change{addNonvoter, "d"}},
 		{"a b c d-", "b c d", change{promote, "d"}},
 		{"a b c d", "b c d", change{handOver, "a"}},
