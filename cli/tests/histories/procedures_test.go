@@ -79,6 +79,14 @@ func (n *network) replaceGateway([]string) {
 	m := n.machine("operator")
 	r := n.open("changes/replace-a-node.md", "A gateway", cast{"operator": one(m), "others": n.others(m)})
 	r.block()
+	if old := m.nodes[gateway]; n.crashed[old.id] { // it has been revoked, and cannot announce its successor
+		delete(n.crashed, old.id)
+		r.rest()
+		n.revoked(m, gateway)
+		m.succeed(gateway, old.port)
+		n.giveMeterTheGatewayOf(m)
+		return
+	}
 	n.reconnectMeter()
 	n.until("the meter knows the new gateway", func() error {
 		return testwait.Want(n.meterKnows(m.nextID(gateway)), "it does not")
@@ -248,11 +256,16 @@ func (n *network) replaced(lost ...*machine) {
 			m.succeed(role, node.port)
 		}
 		if m.nodes[gateway] != nil {
-			n.closeMeter()
-			n.sh(n.dir, "cp %s/network.json meter", m.dir())
-			n.setTraffic(n.meter.traffic)
+			n.giveMeterTheGatewayOf(m)
 		}
 	}
+}
+
+// giveMeterTheGatewayOf restarts the meter with the key of a machine's gateway.
+func (n *network) giveMeterTheGatewayOf(m *machine) {
+	n.closeMeter()
+	n.sh(n.dir, "cp %s/network.json meter", m.dir())
+	n.setTraffic(n.meter.traffic)
 }
 
 func (n *network) addApprovalService(args []string) {

@@ -1,6 +1,7 @@
 package histories
 
 import (
+	"fmt"
 	"math"
 	"regexp"
 	"slices"
@@ -13,6 +14,7 @@ import (
 func (n *network) recoverByRootKeys(args []string) {
 	lost := []*machine{n.machine(args[0]), n.machine(args[1])}
 	survivors := n.others(lost...)
+	hasFault := n.trouble.fault.kind != ""
 	n.holdFault()
 	if len(args) > 2 {
 		n.stop(n.machine(args[2]).nodes[replica].id, syscall.SIGKILL)
@@ -27,8 +29,29 @@ func (n *network) recoverByRootKeys(args []string) {
 		cast{"authority": one(lost[0]), "university": one(lost[1]), "survivors": survivors})
 	r.continueSurvivors()
 	r.adapt = withOwnNodes
+	r.block()
+	adding := r.next()
+	r.lines(adding...)
+	if hasFault {
+		r.repeatWhileAwaited(adding[0])
+	}
 	r.rest()
 	n.replaced(lost...)
+}
+
+// repeatWhileAwaited ends the fault, and has every organisation repeat a sync until none of them awaits another. A
+// fault can keep one new replica out of the first draft, so that the runbook's signatures are too few.
+func (r *runbook) repeatWhileAwaited(sync string) {
+	r.endFault()
+	r.until("no organisation awaits another", func() error {
+		var awaiting error
+		for _, m := range r.machines {
+			if said := r.succeedIn(m, sync); isAwaiting(said) {
+				awaiting = fmt.Errorf("at the %s: %s", m.name, said)
+			}
+		}
+		return awaiting
+	})
 }
 
 // holdFault usually keeps the step's fault until releaseFault, because few matter while the replicas are stopped.

@@ -188,6 +188,7 @@ func (n *network) prepareDecisions(m *machine) *decisions {
 
 // check checks whether the ledger has the revocation and the suspension.
 func (d *decisions) check(n *network, m *machine, want bool) {
+	n.endFault() // a machine that is cut off cannot tell
 	node := n.showNode(m, d.node)
 	meter := n.sh(n.dir, "lacre meter history %s --network %s", d.meter, m.dir())
 	if strings.Contains(node, "revoked") != want || strings.Contains(meter, "under examination") != want {
