@@ -344,7 +344,9 @@ func testSetMembers(t *testing.T) {
 	}
 }
 
-func TestALostNonvoterHoldsNoOtherMemberUp(t *testing.T) { simulate(t, testALostNonvoterHoldsNoOtherMemberUp) }
+func TestALostNonvoterHoldsNoOtherMemberUp(t *testing.T) {
+	simulate(t, testALostNonvoterHoldsNoOtherMemberUp)
+}
 
 // Node d is lost before its promotion, so no call can finish. Each must still do what it can for the others.
 func testALostNonvoterHoldsNoOtherMemberUp(t *testing.T) {
