@@ -207,10 +207,12 @@ func (c *colleague) checkFailsAgain(b batch.Batch) {
 // draftAnew drafts an intention from the start. It gives the intention up if it is refused for a good reason.
 func (c *colleague) draftAnew(i *intention) {
 	c.decide(i)
+	wasScheduled := c.scheduled() > now() // the other examiner may cancel it during the draft
 	draft, err := i.draft(0)
-	if err != nil && c.scheduled() > now() {
+	if err != nil && (wasScheduled || c.scheduled() > now()) {
 		c.decide(i)
-		draft, err = i.draft(time.Unix(0, c.scheduled()).Truncate(time.Second).Add(time.Minute).UnixNano())
+		later := time.Unix(0, max(now(), c.scheduled())).Truncate(time.Second).Add(time.Minute)
+		draft, err = i.draft(later.UnixNano())
 	}
 	i.last = draft
 	if err == nil {
