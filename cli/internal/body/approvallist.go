@@ -50,6 +50,11 @@ func listApprovals(ctx context.Context, a *base.App, t *base.Target, when time.T
 	if err != nil {
 		return err
 	}
+	if t.Server == "" { // the approval services know no more than the replicas
+		if err := t.CheckKnown(ctx, when); err != nil {
+			return err
+		}
+	}
 	if a.Brief() && len(list) > 0 {
 		return a.Print(list, narrowApprovals(list))
 	}

@@ -2,6 +2,7 @@ package body
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
@@ -29,7 +31,8 @@ signed it, and what it changes. Use "lacre key uses KEY" to see what else a key
 signed.
 
 The command verifies each statement and checks that none is missing, so a
-replica cannot hide or change one.`,
+replica cannot hide or change one. It exits with 2 if the replica had lost
+contact with the others by the capture time.`,
 		Example: `  lacre meter history my-meter
   lacre meter history my-meter --at 2026-03-01T12:00:00Z --json`,
 		Args: base.Exactly(1),
@@ -39,12 +42,16 @@ replica cannot hide or change one.`,
 				return err
 			}
 			sayTrust(a, &t, l.Snapshot)
-			shown, err := historyOf(l, drafting.OrNow(when))
+			capture := drafting.OrNow(when)
+			shown, err := historyOf(l, capture)
 			if err != nil {
 				return err
 			}
 			if report != "" {
 				return checkReport(a, shown, report)
+			}
+			if err := t.CheckKnown(c.Context(), time.Unix(0, capture)); err != nil {
+				return remedy.With(err, "give that time with --at, to see the statements that this replica has")
 			}
 			body, err := drafting.Responsible(l.Snapshot, record.SubjectMeter(l.ID))
 			if err != nil {

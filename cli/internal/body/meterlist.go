@@ -56,12 +56,16 @@ The list comes from one replica and is not verified. Use
 			if a.JSON && csv {
 				return base.Usage("give --json or --csv, not both")
 			}
+			capture := time.Unix(0, drafting.OrNow(at))
 			var list *register.Register
 			err := t.Replica(c.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-				list, err = register.List(ctx, client, f, time.Unix(0, drafting.OrNow(at)))
+				list, err = register.List(ctx, client, f, capture)
 				return err
 			})
 			if err != nil {
+				return err
+			}
+			if err := t.CheckKnown(c.Context(), capture); err != nil {
 				return err
 			}
 			if csv {

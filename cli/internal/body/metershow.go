@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -43,7 +44,8 @@ func NewMeterShow(a *base.App) *cobra.Command {
 at --at, and the periods that are in doubt. "lacre meter history" has the
 module's parameters and every statement about the meter.
 
-The exit code is 0 for any registered meter, whatever its status.`,
+The exit code is 0 for any registered meter, whatever its status. It is 2 if the
+replica had lost contact with the others by that time.`,
 		Example: `  lacre meter show my-meter
   lacre meter show my-meter --at 2026-03-01T12:00:00Z --json`,
 		Args: base.Exactly(1),
@@ -52,7 +54,11 @@ The exit code is 0 for any registered meter, whatever its status.`,
 			if err != nil {
 				return err
 			}
-			shown, err := describeMeter(life, drafting.OrNow(at))
+			capture := drafting.OrNow(at)
+			if err := t.CheckKnown(c.Context(), time.Unix(0, capture)); err != nil {
+				return err
+			}
+			shown, err := describeMeter(life, capture)
 			if err != nil {
 				return err
 			}

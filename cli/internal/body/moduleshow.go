@@ -56,7 +56,8 @@ func NewModuleShow(a *base.App) *cobra.Command {
 parameters and values. MODULE is a name, name and version, SHA-256 (or a prefix)
 or file. Without a network, it must be a built-in module or a file.
 
-The exit code is 0 for any module that is found, whatever its status.`,
+The exit code is 0 for any module that is found, whatever its status. It is 2
+if the replica has lost contact with the others.`,
 		Example: `  lacre module show speed
   lacre module show "speed 1.2.0" --json`,
 		Args: base.AtLeastOne,
@@ -119,7 +120,11 @@ func approvedModules(ctx context.Context, t *base.Target,
 	if err != nil {
 		return nil, nil, err
 	}
-	modules, err := typeapproval.ModulesOn(ledger, time.Now())
+	now := time.Now()
+	if err := t.CheckKnown(ctx, now); err != nil {
+		return nil, nil, err
+	}
+	modules, err := typeapproval.ModulesOn(ledger, now)
 	return ledger, modules, err
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/history"
+	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
@@ -45,6 +46,9 @@ func (o *Office) showRegister(r *request) error {
 	var matching, expiring int
 	var renewed map[string]string
 	err := r.desk.Network.Replica(r.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+		if err := base.CheckCertifiedSince(ctx, client, now.Add(-base.StaleAfter)); err != nil {
+			return err
+		}
 		if _, expiring, err = o.register.Page(ctx, client, register.Filter{Expiring: soon}, now, 0, 0); err != nil {
 			return err
 		}
@@ -138,6 +142,9 @@ func (*Office) showMeter(r *request) error {
 	var listed map[string]*ledgerv1.ListedMeter
 	var renewed map[string]string
 	err = r.desk.Network.Replica(r.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+		if err := base.CheckCertifiedSince(ctx, client, time.Unix(0, now).Add(-base.StaleAfter)); err != nil {
+			return err
+		}
 		if listed, err = register.Find(ctx, client, time.Unix(0, now), []string{l.ID}, nil); err == nil {
 			renewed, err = renewals(ctx, client, time.Unix(0, now), l.ID)
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -25,6 +26,9 @@ func newNodeShow(a *base.App) *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			list, err := ledgerNodes(c.Context(), &t, &trusted, "")
 			if err != nil {
+				return err
+			}
+			if err := t.CheckKnown(c.Context(), time.Now()); err != nil {
 				return err
 			}
 			i := slices.IndexFunc(list.Nodes, func(n history.Node) bool { return n.ID == args[0] })

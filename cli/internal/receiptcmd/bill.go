@@ -134,6 +134,9 @@ func (t *todayFlags) consultBill(ctx context.Context, bill *billfile.Verified, t
 	answered := false
 	err := t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		trusted = change.Newer(ctx, client, trusted)
+		if err := base.CheckCertifiedSince(ctx, client, time.Now().Add(-t.stale)); err != nil {
+			return err
+		}
 		ledger := bills.Ledger{Client: client, Trust: trusted}
 		today, err := ledger.Today(ctx, bill)
 		if err != nil {

@@ -60,6 +60,7 @@ time stamps because of a failure.`,
 		RunE: func(c *cobra.Command, args []string) error { return runRenew(c.Context(), a, &r, args[0]) },
 	})
 	r.Flags(c)
+	r.staleFlag(c)
 	r.trust.Flags(c)
 	base.TimestampsFlag(c.Flags(), &r.timestamps)
 	r.zone.Register(c.Flags(), "for the outcome's date (default: this computer's)")

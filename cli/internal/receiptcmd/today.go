@@ -22,7 +22,8 @@ import (
 // todayFlags hold --today and the replica to ask.
 type todayFlags struct {
 	base.Target
-	ask bool
+	ask   bool
+	stale time.Duration
 }
 
 func (t *todayFlags) flags(c *cobra.Command) {
@@ -31,7 +32,14 @@ func (t *todayFlags) flags(c *cobra.Command) {
 	t.Flags(c)
 	c.Flag("network").Usage = "network `directory`, for its trust bundle and for --today (default: $" +
 		base.NetworkVariable + ")"
-	base.OnlyWith(c, "today", "server", "as", "timeout")
+	t.staleFlag(c)
+	base.OnlyWith(c, "today", "server", "as", "timeout", "stale")
+}
+
+func (t *todayFlags) staleFlag(c *cobra.Command) {
+	base.DurationVar(c.Flags(), &t.stale, "stale", 10*time.Minute,
+		"today's status is unknown if the replica's newest certificate is older than this")
+	base.Rare(c, "stale")
 }
 
 // verifyInSandbox verifies file, and recomputes its result if the module is available.
@@ -86,6 +94,9 @@ func (t *todayFlags) consult(ctx context.Context, x *examination) error {
 		x.Today, standing, statementsErr = history.Since(snapshot, seen, r, time.Now().UnixNano())
 		err = t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
 			trusted = change.Newer(ctx, client, trusted)
+			if err := base.CheckCertifiedSince(ctx, client, time.Now().Add(-t.stale)); err != nil {
+				return err
+			}
 			current, err = history.Current(ctx, client, snapshot, x.checked.Sizes())
 			return err
 		})

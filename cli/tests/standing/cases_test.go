@@ -267,7 +267,7 @@ func TestS13_EverySurfaceFollowsTransfersAndSubstitutes(t *testing.T) {
 	const authority = "market surveillance authority market"
 	module := s.Algorithm.String()
 	for line, phrases := range map[string][]string{
-		"meter history m-1 --network-id " + s.ID.String(): {"by " + authority,
+		"meter history m-1 --at " + moment(s.now()) + " --network-id " + s.ID.String(): {"by " + authority,
 			"by organisation " + s.Config.Organisations[0].Id},
 		"approval history " + module:   {authority, "cancels the planned supersession"},
 		"key uses surveillance/market": {"meter/m-1", authority + " may suspend"},

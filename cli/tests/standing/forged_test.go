@@ -38,7 +38,8 @@ func forks(t *testing.T) (honest, forger *served) {
 func (s *served) today(file string) []any {
 	var out strings.Builder
 	code := command.Main([]string{"receipt", "verify", file, "--today", "--require-unchallenged", "--json", "--trust",
-		s.path("trust"), "--server", s.endpoint.Address, "--spki", s.endpoint.SPKI}, nil, &out, io.Discard)
+		s.path("trust"), "--stale", anyAge, "--server", s.endpoint.Address, "--spki", s.endpoint.SPKI}, nil, &out,
+		io.Discard)
 	var got verdict
 	s.must(json.Unmarshal([]byte(out.String()), &got))
 	return []any{code, got.Assessment.Outcome}

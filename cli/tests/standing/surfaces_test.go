@@ -67,6 +67,9 @@ func (s *served) watch() func(last bool) {
 	}
 }
 
+// anyAge is a value of --stale that accepts the world's clock, which is in the past.
+const anyAge = "36500d"
+
 // lacre runs a command against the replica, and returns its output. In the command, @ stands for the directory.
 func (s *served) lacre(format string, args ...any) (stdout, stderr string) {
 	s.TB.Helper()
@@ -75,6 +78,10 @@ func (s *served) lacre(format string, args ...any) (stdout, stderr string) {
 		line += " --trust " + s.path("trust")
 	}
 	line += s.moduleFlag(line)
+	asksToday := strings.HasPrefix(line, "receipt ") && strings.Contains(line, "--today")
+	if asksToday || strings.HasPrefix(line, "receipt renew ") {
+		line += " --stale " + anyAge
+	}
 	var out, said strings.Builder
 	words := append(strings.Fields(line), "--server", s.endpoint.Address, "--spki", s.endpoint.SPKI)
 	if code := command.Main(words, strings.NewReader(""), &out, &said); code > base.ExitUndecidable {
@@ -229,8 +236,8 @@ func (s *served) notices(flags string, list ...*measurement) []noticeRow {
 	for _, m := range list {
 		lines = fmt.Appendf(lines, "%s,%d\n", m.meter, m.counter)
 	}
-	return each[noticeRow](s, "notice %s --url https://radar.example --out @/notices --stale 36500d %s",
-		s.write("list.csv", lines), flags)
+	return each[noticeRow](s, "notice %s --url https://radar.example --out @/notices --stale %s %s",
+		s.write("list.csv", lines), anyAge, flags)
 }
 
 func (s *served) checkNotices() {
