@@ -7,7 +7,12 @@ import (
 	"regexp"
 	"strings"
 	"syscall"
+
+	"github.com/lacre-metrology/lacre/internal/testwait"
 )
+
+// stillFetching is the answer of a replica that has just caught up, until the leader's entries reach it.
+const stillFetching = "still fetching blocks: back up another one, or try again later"
 
 // backUp continues the machine's backup, whatever has happened since the last one.
 func (n *network) backUp(args []string) {
@@ -17,7 +22,14 @@ func (n *network) backUp(args []string) {
 	if m.cold != "" {
 		line += " --with-cold"
 	}
-	if said, err := r.try(m, line); err != nil || !strings.Contains(said, "The backup is whole") {
+	said, err := r.try(m, line)
+	if strings.Contains(said, stillFetching) {
+		n.until("the replica can be backed up", func() error {
+			said, err = r.attempt(m, line)
+			return testwait.Want(!strings.Contains(said, stillFetching), "%s", said)
+		})
+	}
+	if err != nil || !strings.Contains(said, "The backup is whole") {
 		n.t.Fatalf("at the %s: %s\n%v\n%s", m.name, line, err, said)
 	}
 	m.backedUp = true
