@@ -185,13 +185,24 @@ func (p *planner) contradictsVersion1Result(session *account.Entry) bool {
 func (p *planner) staysIncomplete(r *run) bool {
 	entry := r.entry()
 	switch {
-	case entry.IsFiscal():
+	case entry.IsFiscal(), p.disprovesSession(r.first()):
 		return true
 	case r.first().begins:
 		return p.hasFollowingPage(r)
 	default:
 		return r.first().FirstPage() <= 1 || p.hasPrecedingPage(r.first())
 	}
+}
+
+// disprovesSession reports whether a valid session on the ledger has the page's number and passes its running total.
+// The caller has found that the page is not part of that session, which therefore joins records from both sides of a
+// restart. A bill can notice that only if the page is on the ledger too.
+func (p *planner) disprovesSession(pg *page) bool {
+	total := pg.Total().Begin
+	surrounds := func(e *account.Entry) bool {
+		return e.IsValid() && e.FirstPage() < e.LastPage() && e.Total().Begin < total && total < e.Total().End
+	}
+	return p.findTransaction(pg.FirstPage(), surrounds) != nil
 }
 
 // hasPrecedingPage reports whether a measurement ends with the page that the station signed directly before pg.
@@ -318,6 +329,9 @@ func (p *page) belongsTo(e *account.Entry) bool {
 	}
 	if p.hasTotalOutside(e) {
 		return false
+	}
+	if p.Code == ocmf2.MeterError && e.IsValid() && !e.Version1 {
+		return false // the module would have refused a session with this page
 	}
 
 	otherRegister := !p.sharesRegisterWith(e) // then only the times can be compared

@@ -93,10 +93,12 @@ func (it *item) isInside(joined *item) bool {
 
 // isApartFrom reports whether synchronised clocks show that one of two sessions ended before the other began.
 func (it *item) isApartFrom(other *item) bool {
-	isBefore := func(a, b Point) bool {
-		return haveTimes(a, b) && min(a.Clock, b.Clock) == synchronised && a.Time <= b.Time
-	}
-	return isBefore(other.End(), it.Begin()) || isBefore(it.End(), other.Begin())
+	return isProvenBefore(other.End(), it.Begin()) || isProvenBefore(it.End(), other.Begin())
+}
+
+// isProvenBefore reports whether synchronised clocks show that a is not later than b.
+func isProvenBefore(a, b Point) bool {
+	return haveTimes(a, b) && min(a.Clock, b.Clock) == synchronised && a.Time <= b.Time
 }
 
 // repeatsPartOf reports whether the item has some or all of the energy of original. The best evidence decides.

@@ -76,6 +76,7 @@ func Read(rows []Row) *History {
 	for i := range items {
 		c.checkItem(i)
 	}
+	c.reportJoinedSessions()
 	c.reportEnds(fiscalReadings)
 	c.assumeAboutGaps()
 	return &c.history

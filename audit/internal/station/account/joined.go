@@ -1,0 +1,43 @@
+package account
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+)
+
+// reportJoinedSessions reports each billed session whose running total passes the first reading of an item that is not
+// billed. Such a session may pair a begin from before a restart of the page counter with an end from after it. The
+// order puts the other item elsewhere, so that item's own findings need not concern the session's period.
+func (c *checker) reportJoinedSessions() {
+	unbilled := slices.DeleteFunc(slices.Clone(c.items), func(it *item) bool {
+		return !it.isFragment() && !it.IsRefusedSession()
+	})
+	slices.SortStableFunc(unbilled, func(a, b *item) int { return cmp.Compare(a.Total().Begin, b.Total().Begin) })
+
+	for _, session := range c.items {
+		if !session.IsValid() || !session.isMultiPage() {
+			continue
+		}
+		total := session.Total()
+		first := sort.Search(len(unbilled), func(i int) bool { return unbilled[i].Total().Begin > total.Begin })
+		for _, other := range unbilled[first:] {
+			if other.Total().Begin >= total.End {
+				break
+			}
+			if other.beginsApartFrom(session) {
+				continue // the register was reset
+			}
+			f := findingAbout(Fault, session, "%s may join two sessions, because %s begins within its readings",
+				session.Pages(), other.Pages())
+			f.Earliest = min(f.Earliest, session.earliestBegin)
+			c.report(f)
+			break
+		}
+	}
+}
+
+// beginsApartFrom reports whether synchronised clocks show that the item's first reading is outside session.
+func (it *item) beginsApartFrom(session *item) bool {
+	return isProvenBefore(it.Begin(), session.Begin()) || isProvenBefore(session.End(), it.Begin())
+}
