@@ -406,6 +406,10 @@ func TestCostlySamplesAreComputedOneAtATimeInOrder(t *testing.T) {
 		for _, e := range s.endorsers {
 			e.core = make(chan struct{}, 8)
 		}
+		// This gives the meter its lane. Until then, a sample can leave in a shared batch before the next arrives.
+		if a := <-s.submit("bad", s.capture(cost)); a.Err != nil {
+			t.Fatal(a.Err)
+		}
 		var answers []<-chan Answer
 		for range 4 {
 			answers = append(answers, s.submit("bad", s.capture(cost)))
