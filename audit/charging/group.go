@@ -169,10 +169,21 @@ func (g *grouping) mayShareSession(earlier, later *page) bool {
 }
 
 func (g *grouping) rulesOutSameSession(a, b account.Point) bool {
-	return a.RulesOutSameSession(b, g.ledgerStarts, &g.pageStarts)
+	return a.RulesOutSameSession(plausibleAfter(a, b), g.ledgerStarts, &g.pageStarts)
 }
 
-func (p *page) distanceTo(next *page) account.Distance { return p.End().DistanceTo(next.Begin()) }
+func (p *page) distanceTo(next *page) account.Distance {
+	return p.End().DistanceTo(plausibleAfter(p.End(), next.Begin()))
+}
+
+// plausibleAfter returns b, but without its total if no session can rise that far from a. Such a total is no evidence:
+// it would follow the latest of several pages with one number, whatever their times.
+func plausibleAfter(a, b account.Point) account.Point {
+	if b.Total-a.Total > ocmf2.MaxEnergy {
+		b.Total = 0
+	}
+	return b
+}
 
 // distanceTo returns how closely next follows the run. A page that repeats the run's begin is as close as can be.
 func (r *run) distanceTo(next *page) account.Distance {

@@ -12,29 +12,27 @@ func TestARefusedSessionWithinABilledOneMakesTheBillIncomplete(t *testing.T) {
 	checkStation(t, rand.New(rand.NewPCG(32570, 283)), true)
 }
 
+// After a restart, the pages of a session have the numbers of an earlier session whose end is implausible.
+func TestARefusedSessionTakesNoPageFromAfterARestart(t *testing.T) {
+	checkStation(t, rand.New(rand.NewPCG(10, 50)), true)
+	checkStation(t, rand.New(rand.NewPCG(10, 213)), true)
+	checkStation(t, rand.New(rand.NewPCG(14, 777)), true)
+}
+
 // The first import has the begin of one session, and the end of a later one from after a restart. The second import has
 // a page that cannot be part of that pair.
 func TestAPageThatDisprovesASessionMakesTheBillIncomplete(t *testing.T) {
 	for _, late := range []string{"the first end", "the second begin", "an error"} {
 		t.Run(late, func(t *testing.T) {
 			w := &world{t: t, running: true, page: 7, total: 1000, now: month(0)}
-			session := func(innerStatus string) []*charging.Record {
-				begin := w.sign(w.reading("B", "G"))
-				w.charge(500)
-				inner := w.sign(w.reading("C", innerStatus))
-				w.charge(500)
-				end := w.sign(w.reading("E", "G"))
-				w.now += 86_400
-				return []*charging.Record{begin, inner, end}
-			}
-			before := session("G")
+			before := w.threePages("G")
 			w.now = month(1) + 86_400
 			w.page = 1
-			first := session("G")
+			first := w.threePages("G")
 			w.page = 1
-			second := session("M")
+			second := w.threePages("M")
 			w.now = month(2) + 86_400
-			after := session("G")
+			after := w.threePages("G")
 
 			m := &importer{t: t, key: key(t), version: 2}
 			m.take(before...)
@@ -51,5 +49,97 @@ func TestAPageThatDisprovesASessionMakesTheBillIncomplete(t *testing.T) {
 				t.Errorf("the bill is complete: %+v", bill)
 			}
 		})
+	}
+}
+
+// A meter error voids a pair that joins two sessions. The earlier session ended in a period that lies within the pair.
+func TestAPageThatDisprovesAVoidSessionMakesEarlierBillsIncomplete(t *testing.T) {
+	for _, late := range []string{"the first end", "the second begin"} {
+		t.Run(late, func(t *testing.T) {
+			w := &world{t: t, running: true, page: 7, total: 1000, now: month(0)}
+			before := w.threePages("G")
+			w.now = month(1) + 86_400
+			w.page = 1
+			first := w.threePages("G")
+			w.now = month(2) + 86_400
+			w.page = 1
+			second := w.threePages("M")
+			w.now = month(3) + 86_400
+			after := w.threePages("G")
+
+			m := &importer{t: t, key: key(t), version: 2}
+			m.take(before...)
+			m.take(first[0], second[1], second[2])
+			m.take(after...)
+			if bill := m.bill(month(1), month(2)); !bill.Complete {
+				t.Fatalf("the ledger looks like that of one long session, but the bill is incomplete: %+v", bill)
+			}
+
+			pages := map[string]*charging.Record{"the first end": first[2], "the second begin": second[0]}
+			m.take(pages[late])
+			if bill := m.bill(month(1), month(2)); bill.Complete {
+				t.Errorf("the bill is complete: %+v", bill)
+			}
+		})
+	}
+}
+
+// threePages signs a session as a begin, a reading with the given status and an end, and lets a day pass.
+func (w *world) threePages(innerStatus string) []*charging.Record {
+	begin := w.sign(w.reading("B", "G"))
+	w.charge(500)
+	inner := w.sign(w.reading("C", innerStatus))
+	w.charge(500)
+	end := w.sign(w.reading("E", "G"))
+	w.now += 86_400
+	return []*charging.Record{begin, inner, end}
+}
+
+// The end of a session has an absurd total. The begin of the next session, after a restart, is closer to that total.
+func TestAnImplausibleTotalDoesNotPairTwoSessions(t *testing.T) {
+	w := &world{t: t, running: true, page: 1, total: 1000, now: month(0)}
+	firstBegin := w.sign(w.reading("B", "G"))
+	w.charge(500)
+	spike := *w
+	spike.total = 4_294_967_295
+	firstEnd := w.sign(spike.reading("E", "G"))
+	w.page, w.now = 1, month(1)
+	secondBegin := w.sign(w.reading("B", "G"))
+	w.charge(700)
+	secondEnd := w.sign(w.reading("E", "G"))
+
+	m := &importer{t: t, key: key(t), version: 2}
+	m.take(firstBegin, firstEnd, secondBegin)
+	m.take(secondEnd)
+	if got := m.bill(0, 0).Registers[0].Amount; got != 700_000 {
+		t.Errorf("the bill has %d mWh, want only the 700 Wh of the second session", got)
+	}
+}
+
+// Two sessions are signed as T1, and the second has an unset clock. Without a running total, T2 may follow either.
+func TestAnUndatedSessionThatFitsAGapMakesItsBillIncomplete(t *testing.T) {
+	w := &world{t: t, perSession: true}
+	session := func(page, at int64) {
+		w.page, w.now, w.session = page, at, 0
+		begin := w.reading("B", "G")
+		w.charge(500)
+		w.sign(begin, w.reading("E", "G"))
+	}
+	session(5, month(0))
+	session(1, month(1)-86_400)
+	w.unset = true
+	session(1, month(1)+86_400)
+	w.unset = false
+	session(2, month(1)+2*86_400)
+	session(3, month(2)+86_400)
+	session(4, month(3)+86_400)
+
+	m := &importer{t: t, key: key(t), version: 2}
+	m.take(w.records...)
+	if bill := m.bill(month(1), month(2)); bill.Complete {
+		t.Errorf("the bill is complete: %+v", bill)
+	}
+	if bill := m.bill(month(2), month(3)); !bill.Complete {
+		t.Errorf("the bill of the next month is incomplete: %+v", bill)
 	}
 }

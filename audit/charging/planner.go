@@ -194,13 +194,13 @@ func (p *planner) staysIncomplete(r *run) bool {
 	}
 }
 
-// disprovesSession reports whether a valid session on the ledger has the page's number and passes its running total.
+// disprovesSession reports whether a session on the ledger has the page's number and passes its running total.
 // The caller has found that the page is not part of that session, which therefore joins records from both sides of a
 // restart. A bill can notice that only if the page is on the ledger too.
 func (p *planner) disprovesSession(pg *page) bool {
 	total := pg.Total().Begin
 	surrounds := func(e *account.Entry) bool {
-		return e.IsValid() && e.FirstPage() < e.LastPage() && e.Total().Begin < total && total < e.Total().End
+		return e.SeemsOneSession() && e.Total().Begin < total && total < e.Total().End
 	}
 	return p.findTransaction(pg.FirstPage(), surrounds) != nil
 }
@@ -230,6 +230,9 @@ func (p *planner) hasFollowingPage(r *run) bool {
 		}
 		if e.Code == ocmf2.NoSession && totalFalls(r.last().End(), e.Begin()) {
 			return false // that reading is from before a restart
+		}
+		if e.Version1 && 0 < e.Import().Begin && e.Import().Begin < r.first().Import().Begin {
+			return false // so is that session, for which version 1.0.0 may report no total
 		}
 		return e.SameBegin(&r.first().Entry) || (begin.Comparable(e.Begin()) && p.inSequence(begin, e.Begin()))
 	}
@@ -325,7 +328,8 @@ func (p *page) belongsTo(e *account.Entry) bool {
 		if e.BegunAt() == 0 || e.BegunAt() == p.BegunAt() {
 			return true
 		}
-		return !p.begins && !e.Begin().RulesOutNext(p.Begin())
+		isLaterPage := !p.begins && e.FirstPage() < p.FirstPage()
+		return isLaterPage && !e.Begin().RulesOutNext(p.Begin())
 	}
 	if p.hasTotalOutside(e) {
 		return false

@@ -24,11 +24,14 @@ type truth struct {
 	stray                   bool  // the running total rose between the session before and this one
 }
 
+func (s *truth) mayLackEnd() bool { return s.void || s.lost }
+
 // world is a station that signs what happens to it.
 type world struct {
 	t *testing.T
 
 	running, perSession, exports, driver bool // which registers and fields the records have
+	restartsOften                        bool // the page counter restarts before every other session; no page is lost
 
 	page, fiscal, now       int64
 	total, session, fedBack int64 // Wh
@@ -95,9 +98,14 @@ func (w *world) live(rng *rand.Rand, faulty bool) (arriving []*charging.Record) 
 		if fault() && (w.running && !w.perSession || !w.restarted) {
 			w.page, w.restarted = 1, true
 		}
+		if w.restartsOften && inner && rng.IntN(2) == 0 {
+			w.page, w.restarted = 1, true
+		}
 		if s.stray = fault() && w.running; s.stray {
 			w.total += 1 + rng.Int64N(500)
 		}
+		// A lost begin after a restart would join this session to one without an end. No ledger can show that.
+		keepsBegin := inner && w.page == 1 && w.sessions[len(w.sessions)-1].mayLackEnd()
 		w.sessions, w.unset, w.session = append(w.sessions, s), fault(), 0
 		w.oneSession(s, shape, rng, fault)
 		for _, r := range w.records[from:] {
@@ -110,8 +118,9 @@ func (w *world) live(rng *rand.Rand, faulty bool) (arriving []*charging.Record) 
 		case 1:
 			w.sign(w.reading("", "G")) // a periodic reading between sessions
 		}
-		for _, r := range w.records[from:] {
-			if fault() && rng.IntN(2) == 0 {
+		for i, r := range w.records[from:] {
+			loses := !w.restartsOften && fault() && rng.IntN(2) == 0
+			if loses && (i > 0 || !keepsBegin) {
 				s.lost = s.lost || w.owner[r] == s
 				continue
 			}
@@ -164,13 +173,24 @@ func (w *world) oneSession(s *truth, shape int, rng *rand.Rand, fault func() boo
 // For random stations, faults, losses and orders of import, a complete bill states exactly what happened, and no fault
 // keeps another session from being billed.
 func TestCompleteMeansThatTheArithmeticCloses(t *testing.T) {
+	forEachStation(t, func(t *testing.T, rng *rand.Rand, i uint64) { checkStation(t, rng, i%4 != 0) })
+}
+
+// Frequent restarts give many pages the same number, so a shuffled import often pairs a begin with the wrong end.
+func TestCompleteMeansThatTheArithmeticClosesAfterManyRestarts(t *testing.T) {
+	forEachStation(t, func(t *testing.T, rng *rand.Rand, _ uint64) { checkRestartingStation(t, rng) })
+}
+
+// forEachStation runs check as a subtest for each of many seeds.
+func forEachStation(t *testing.T, check func(t *testing.T, rng *rand.Rand, i uint64)) {
+	t.Helper()
 	seed, stations := uint64(1), uint64(60)
 	if os.Getenv(testseed.Variable) != "" { // a search, rather than a regression test
 		seed, stations = testseed.New(t), 1000
 	}
 	t.Logf("%d stations from seed %d", stations, seed)
 	for i := range stations {
-		t.Run(fmt.Sprint(i), func(t *testing.T) { checkStation(t, rand.New(rand.NewPCG(seed, i)), i%4 != 0) })
+		t.Run(fmt.Sprint(i), func(t *testing.T) { check(t, rand.New(rand.NewPCG(seed, i)), i) })
 	}
 }
 
@@ -182,13 +202,32 @@ func TestASessionKeepsItsPagesWhileItWaits(t *testing.T) {
 
 func checkStation(t *testing.T, rng *rand.Rand, faulty bool) {
 	t.Helper()
+	newWorld(t, rng).check(rng, faulty)
+}
+
+func checkRestartingStation(t *testing.T, rng *rand.Rand) {
+	t.Helper()
+	w := newWorld(t, rng)
+	w.restartsOften = true
+	w.running = true // otherwise a bill relies on the assumption noHiddenRestart
+	w.check(rng, true)
+}
+
+func newWorld(t *testing.T, rng *rand.Rand) *world {
+	t.Helper()
 	registers := rng.IntN(4)
-	w := &world{t: t, running: registers != 0, perSession: registers < 2, exports: rng.IntN(3) == 0,
+	return &world{t: t, running: registers != 0, perSession: registers < 2, exports: rng.IntN(3) == 0,
 		driver: rng.IntN(2) == 0, page: 1 + rng.Int64N(20), total: 1 + rng.Int64N(1e6), now: month(0),
 		owner: map[*charging.Record]*truth{}}
+}
+
+// check imports the station's records in random batches, and compares the bills with what happened.
+func (w *world) check(rng *rand.Rand, faulty bool) {
+	t := w.t
+	t.Helper()
 	m := &importer{t: t, key: key(t), version: 2}
 	moveAt := -1 // the number of batches after which a station moves from version 1.0.0
-	if !w.exports && (!w.running || !w.perSession) && rng.IntN(2) == 0 {
+	if !w.restartsOften && !w.exports && (!w.running || !w.perSession) && rng.IntN(2) == 0 {
 		m.version, moveAt = 1, 1+rng.IntN(12)
 	}
 	arriving := w.live(rng, faulty)
@@ -204,8 +243,12 @@ func checkStation(t *testing.T, rng *rand.Rand, faulty bool) {
 		}
 		n := min(len(queue), 1+rng.IntN(8))
 		seen = append(seen, queue[:n]...)
-		if left := m.take(append(queue[:n:n], seen[rng.IntN(len(seen))])...).Left; len(left) > 0 {
-			t.Errorf("left out: %v", left)
+		for _, left := range m.take(append(queue[:n:n], seen[rng.IntN(len(seen))])...).Left {
+			// Version 1.0.0 does not replace a wrong pair; see docs/charging-records.md.
+			keepsWrongPair := m.version == 1 && w.restarted && shuffled && strings.Contains(left.Cause, "already used")
+			if !keepsWrongPair {
+				t.Errorf("left out: %v", left)
+			}
 		}
 		queue = queue[n:]
 	}
@@ -213,7 +256,8 @@ func checkStation(t *testing.T, rng *rand.Rand, faulty bool) {
 		m.take(arriving...)
 	}
 	// Pages that arrive out of order across a restart may be paired wrongly. The bill must still not be complete.
-	unambiguous := !w.restarted || !shuffled && w.running
+	// After frequent restarts, even the record that a batch repeats can be taken for a page of a later session.
+	unambiguous := !w.restarted || !shuffled && w.running && !w.restartsOften
 	defer func() {
 		if t.Failed() {
 			for _, r := range w.records {

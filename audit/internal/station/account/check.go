@@ -488,8 +488,7 @@ func (it *item) mayHideEarlierEnd() bool {
 	if it.isFragment() || it.Code == ocmf2.TwoSessions || it.hasUnreadPages() {
 		return true
 	}
-	// Any refusal but the meter's own report of an error can result from pairing a begin with the wrong end.
-	return it.isMultiPage() && it.IsRefusedSession() && it.Code != ocmf2.MeterError
+	return it.isMultiPage() && it.IsRefusedSession() && !it.SeemsOneSession()
 }
 
 // hasUnreadPages reports whether the item has inner pages that neither the module nor the importer has checked.

@@ -130,6 +130,19 @@ func (e *Entry) isFiller() bool { return e.Version1 && e.isFragment() }
 // isMultiPage reports whether the entry shows that the station signs a session in several records.
 func (e *Entry) isMultiPage() bool { return e.FirstPage() < e.LastPage() || e.isFragment() }
 
+// SeemsOneSession reports whether the entry pairs a begin with an end from another page, and nothing in it questions
+// that pair. Any refusal but the meter's own report of an error can result from pairing a begin with the wrong end.
+func (e *Entry) SeemsOneSession() bool {
+	if e.FirstPage() >= e.LastPage() {
+		return false
+	}
+	if e.Code == ocmf2.MeterError { // it may hide another refusal
+		rise := e.Total().rise()
+		return 0 <= rise && rise <= ocmf2.MaxEnergy
+	}
+	return e.IsValid()
+}
+
 // HasPages reports whether the module could read the entry's page numbers, so that the entry accounts for them.
 func (e *Entry) HasPages() bool {
 	return ocmf2.HasPages(e.Code) && (e.Code != ocmf2.MalformedRecord || e.LastPage() > 0)
