@@ -211,7 +211,7 @@ func (n *network) checkReceiptsAfterLoss(kept, beforeLoss []string) {
 		if isLeftToVerify || slices.Contains(n.dropped, path) {
 			continue
 		}
-		said, err := n.run(n.dir, fmt.Sprintf("lacre receipt verify %s --today --network %s", path, m.dir()), "")
+		said, err := n.verifyAfterRecovery(m, path)
 		switch {
 		case err == nil:
 		case slices.Contains(kept, path) || !strings.Contains(said, "recovery dropped"):
@@ -224,6 +224,19 @@ func (n *network) checkReceiptsAfterLoss(kept, beforeLoss []string) {
 	if len(n.dropped) == droppedEarlier {
 		n.t.Fatal("the recovery dropped no receipt")
 	}
+}
+
+// verifyAfterRecovery compares a receipt with the ledger of m. Until m has the recovery's certificate, its answer for a
+// dropped receipt is only that it is behind.
+func (n *network) verifyAfterRecovery(m *machine, path string) (said string, err error) {
+	n.watch("the recovery is certified at the "+m.name, func() error {
+		said, err = n.run(n.dir, fmt.Sprintf("lacre receipt verify %s --today --network %s", path, m.dir()), "")
+		if strings.Contains(said, "the replica is behind") && !strings.Contains(said, "recovery dropped") {
+			return err
+		}
+		return nil
+	})
+	return said, err
 }
 
 // forget ends the wait for the capture that has a receipt. The SDK rightly refuses to return one that was dropped.
