@@ -31,7 +31,7 @@ type world struct {
 	t *testing.T
 
 	running, perSession, exports, driver bool // which registers and fields the records have
-	restartsOften                        bool // the page counter restarts before every other session; no page is lost
+	restartsOften                        bool // before about every other session; no page is lost
 
 	page, fiscal, now       int64
 	total, session, fedBack int64 // Wh

@@ -226,8 +226,8 @@ func (n *network) checkReceiptsAfterLoss(kept, beforeLoss []string) {
 	}
 }
 
-// verifyAfterRecovery compares a receipt with the ledger of m. Until m has the recovery's certificate, its answer for a
-// dropped receipt is only that it is behind.
+// verifyAfterRecovery compares a receipt with the ledger of m. Until m has the recovery's certificate, its answer for
+// a dropped receipt is only that it is behind.
 func (n *network) verifyAfterRecovery(m *machine, path string) (said string, err error) {
 	n.watch("the recovery is certified at the "+m.name, func() error {
 		said, err = n.run(n.dir, fmt.Sprintf("lacre receipt verify %s --today --network %s", path, m.dir()), "")

@@ -6,9 +6,9 @@ import (
 	"sort"
 )
 
-// reportJoinedSessions reports each session whose running total passes the first reading of an item that is not billed.
-// Such a session may pair a begin from before a restart of the page counter with an end from after it. The order puts
-// the other item elsewhere, so that item's own findings need not concern the session's period.
+// reportJoinedSessions reports each session whose running total passes the first reading of an item that is not
+// billed. Such a session may pair a begin from before a restart of the page counter with an end from after it. The
+// order puts the other item elsewhere, so that item's own findings need not concern the session's period.
 func (c *checker) reportJoinedSessions() {
 	unbilled := slices.DeleteFunc(slices.Clone(c.items), func(it *item) bool {
 		return !it.isFragment() && !it.IsRefusedSession()
