@@ -34,7 +34,12 @@ func (r *runbook) give(path string) { r.sh(r.folder, "cp %s .", path) }
 func (n *network) renewTLS(args []string) {
 	m := n.machine(args[0])
 	node := m.nodes[args[1]]
-	n.open("change.md", "Give a node a new TLS key", cast{"institute": one(m)}, "replica-institute", node.id).rest()
+	r := n.open("change.md", "Give a node a new TLS key", cast{"institute": one(m)}, "replica-institute", node.id)
+	// A replica that was restored several times in a row waits longer for its empty blocks (rule C7).
+	r.adapt = func(_ *machine, command string) string {
+		return strings.Replace(command, "node renew-tls ", "node renew-tls --timeout 3m ", 1)
+	}
+	r.rest()
 }
 
 // newSticks runs the block that writes the sticks c and d, which then replace a and b.
