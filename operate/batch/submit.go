@@ -83,20 +83,29 @@ func (e *RefusedError) Unwrap() []error {
 // Check asks whether the ledger would accept each statement. A *RefusedError lists all that it would
 // refuse.
 func (b Batch) Check(ctx context.Context, client approvalv1.ApprovalServiceClient) ([]Placed, error) {
-	return b.each(ctx, client, true)
+	return b.each(ctx, client, nil, true)
 }
 
 // Submit checks all statements, and then submits them in order, up to 1,000 in a block. It stops after a block in
 // which one is refused. A statement that is already on the ledger is reported with its place, so calling Submit again
 // resumes an interrupted batch. An approval service or ledger that predates batches gets one statement at a time.
 func (b Batch) Submit(ctx context.Context, client approvalv1.ApprovalServiceClient) ([]Placed, error) {
-	if _, err := b.Check(ctx, client); err != nil {
-		return nil, err
-	}
-	return b.each(ctx, client, false)
+	return b.Resume(ctx, client, nil, false)
 }
 
-func (b Batch) each(ctx context.Context, client approvalv1.ApprovalServiceClient, dryRun bool) ([]Placed, error) {
+// Resume is like Submit or, for a dry run, Check. recorded has the places, by [Placed.Number], of statements that the
+// caller has found on the ledger. The ledger itself recognises only the newest statement of each subject.
+func (b Batch) Resume(ctx context.Context, client approvalv1.ApprovalServiceClient, recorded map[int]Placed,
+	dryRun bool) ([]Placed, error) {
+	placed, err := b.each(ctx, client, recorded, true)
+	if err != nil || dryRun {
+		return placed, err
+	}
+	return b.each(ctx, client, recorded, false)
+}
+
+func (b Batch) each(ctx context.Context, client approvalv1.ApprovalServiceClient, recorded map[int]Placed,
+	dryRun bool) ([]Placed, error) {
 	subjects, err := b.subjects()
 	if err != nil {
 		return nil, err
@@ -117,7 +126,9 @@ func (b Batch) each(ctx context.Context, client approvalv1.ApprovalServiceClient
 				"Submit the same file again; each statement is recorded only once: %w", next, len(b), subjects[next], err)
 		}
 		for _, o := range response.GetOutcomes() {
-			if why := reason.Reason(o.GetReason()); why != "" {
+			if place, found := recorded[next+1]; found {
+				placed = append(placed, place)
+			} else if why := reason.Reason(o.GetReason()); why != "" {
 				refused.Faults = append(refused.Faults,
 					Fault{next + 1, subjects[next], &reason.Error{Reason: why, Detail: o.GetDetail()}})
 			} else {

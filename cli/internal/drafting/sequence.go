@@ -112,7 +112,7 @@ func (d *Desk) locate(ctx context.Context, b batch.Batch) (*follower.Snapshot, [
 		}
 	}
 	chronicle := history.NewChronicle(history.NoRecord, subjects...)
-	ledger, err := d.Network.Certified(ctx, network.String(), chronicle)
+	ledger, err := d.certifiedSince(ctx, network, 0, chronicle)
 	if err != nil {
 		return nil, nil, fmt.Errorf("nothing was submitted: these statements depend on each other, so they are first "+
 			"checked with a replica (--network DIR): %w", err)

@@ -63,6 +63,10 @@ func (d *Desk) DryRun(ctx context.Context, e *envelope.Envelope) (Submitted, err
 func (d *Desk) submitOne(ctx context.Context, e *envelope.Envelope, dryRun bool) (s Submitted, err error) {
 	err = d.guarded(ctx, batch.Batch{e}, dryRun, func() (uint64, error) {
 		s, err = d.send(ctx, e, dryRun)
+		if p, found := d.recordedEarlier(ctx, batch.Batch{e}, err)[1]; found {
+			s = Submitted{p.Statement, p.Index, p.CertifiedHeight}
+			err = nil
+		}
 		return s.CertifiedHeight, err
 	})
 	return s, err
@@ -103,15 +107,48 @@ func (d *Desk) sendAll(ctx context.Context, b batch.Batch, dryRun bool) (placed 
 	if b.IsSequence() {
 		return d.submitSequence(ctx, b, dryRun)
 	}
-	submit := b.Submit
-	if dryRun {
-		submit = b.Check
-	}
-	err = d.Network.Approver(ctx, func(ctx context.Context, client approvalv1.ApprovalServiceClient) (err error) {
-		placed, err = submit(ctx, client)
+	var recorded map[int]batch.Placed
+	submit := func(ctx context.Context, client approvalv1.ApprovalServiceClient) (err error) {
+		placed, err = b.Resume(ctx, client, recorded, dryRun)
 		return err
-	})
+	}
+	err = d.Network.Approver(ctx, submit)
+	if recorded = d.recordedEarlier(ctx, b, err); len(recorded) > 0 {
+		err = d.Network.Approver(ctx, submit)
+	}
 	return placed, err
+}
+
+// recordedEarlier returns the places, by number, of the statements that the ledger has just refused as out of
+// sequence, although it has them. That happens once another statement follows them. The result is empty if no replica
+// answers, or if there is no user to tell about those later statements.
+func (d *Desk) recordedEarlier(ctx context.Context, b batch.Batch, refusal error) map[int]batch.Placed {
+	var numbers []int
+	if refused := (*batch.RefusedError)(nil); errors.As(refusal, &refused) {
+		for _, f := range refused.Faults {
+			if reason.Of(f.Err) == reason.OutOfSequence {
+				numbers = append(numbers, f.Number)
+			}
+		}
+	} else if len(b) == 1 && reason.Of(refusal) == reason.OutOfSequence {
+		numbers = []int{1}
+	}
+	if len(numbers) == 0 || d.User == nil || d.NoReplica && d.Replicas == nil {
+		return nil
+	}
+	_, placed, err := d.locate(ctx, b)
+	if err != nil {
+		return nil
+	}
+
+	recorded := make(map[int]batch.Placed)
+	for _, number := range numbers {
+		if p := placed[number-1]; p.Index != 0 {
+			recorded[number] = p
+			d.User.Note("the statement on " + p.Subject + " was recorded earlier, and later statements follow it")
+		}
+	}
+	return recorded
 }
 
 // headerOf returns the header of a statement, or nil if it has none.
