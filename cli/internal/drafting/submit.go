@@ -63,10 +63,7 @@ func (d *Desk) DryRun(ctx context.Context, e *envelope.Envelope) (Submitted, err
 func (d *Desk) submitOne(ctx context.Context, e *envelope.Envelope, dryRun bool) (s Submitted, err error) {
 	err = d.guarded(ctx, batch.Batch{e}, dryRun, func() (uint64, error) {
 		s, err = d.send(ctx, e, dryRun)
-		if p, found := d.recordedEarlier(ctx, batch.Batch{e}, err)[1]; found {
-			s = Submitted{p.Statement, p.Index, p.CertifiedHeight}
-			err = nil
-		}
+		_, err = d.recordedEarlier(ctx, batch.Batch{e}, err)
 		return s.CertifiedHeight, err
 	})
 	return s, err
@@ -113,7 +110,7 @@ func (d *Desk) sendAll(ctx context.Context, b batch.Batch, dryRun bool) (placed 
 		return err
 	}
 	err = d.Network.Approver(ctx, submit)
-	if recorded = d.recordedEarlier(ctx, b, err); len(recorded) > 0 {
+	if recorded, err = d.recordedEarlier(ctx, b, err); len(recorded) > 0 {
 		err = d.Network.Approver(ctx, submit)
 	}
 	return placed, err
@@ -121,10 +118,14 @@ func (d *Desk) sendAll(ctx context.Context, b batch.Batch, dryRun bool) (placed 
 
 // recordedEarlier returns the places, by number, of the statements that the ledger has just refused as out of
 // sequence, although it has them. That happens once another statement follows them. The result is empty if no replica
-// answers, or if there is no user to tell about those later statements.
-func (d *Desk) recordedEarlier(ctx context.Context, b batch.Batch, refusal error) map[int]batch.Placed {
+// answers, or if there is no user to tell about those later statements. It also returns the refusal.
+//
+// A file that is wholly recorded has nothing to resume, and stays refused: success would suggest that it is in force.
+func (d *Desk) recordedEarlier(ctx context.Context, b batch.Batch, refusal error) (map[int]batch.Placed, error) {
 	var numbers []int
+	begun := false // this attempt passed the check, and may have recorded the rest
 	if refused := (*batch.RefusedError)(nil); errors.As(refusal, &refused) {
+		begun = refused.Submitted > 0
 		for _, f := range refused.Faults {
 			if reason.Of(f.Err) == reason.OutOfSequence {
 				numbers = append(numbers, f.Number)
@@ -134,11 +135,14 @@ func (d *Desk) recordedEarlier(ctx context.Context, b batch.Batch, refusal error
 		numbers = []int{1}
 	}
 	if len(numbers) == 0 || d.User == nil || d.NoReplica && d.Replicas == nil {
-		return nil
+		return nil, refusal
 	}
 	_, placed, err := d.locate(ctx, b)
 	if err != nil {
-		return nil
+		return nil, refusal
+	}
+	if !begun && !slices.ContainsFunc(placed, func(p batch.Placed) bool { return p.Index == 0 }) {
+		return nil, fmt.Errorf("this file is recorded already, and later statements follow it: %w", refusal)
 	}
 
 	recorded := make(map[int]batch.Placed)
@@ -148,7 +152,7 @@ func (d *Desk) recordedEarlier(ctx context.Context, b batch.Batch, refusal error
 			d.User.Note("the statement on " + p.Subject + " was recorded earlier, and later statements follow it")
 		}
 	}
-	return recorded
+	return recorded, refusal
 }
 
 // headerOf returns the header of a statement, or nil if it has none.

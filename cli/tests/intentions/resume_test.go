@@ -2,7 +2,9 @@ package intentions
 
 import (
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -44,13 +46,13 @@ func TestAFileResumesAfterAnotherStatementOnItsSubject(t *testing.T) {
 		if len(placed) != 2 || placed[0].Index < firstIndex || placed[0].Index >= placed[1].Index {
 			e.TB.Fatalf("the statements are placed at %+v", placed)
 		}
-		alone, err := e.desk.Submit(ctx, b[0])
-		e.must(err)
-		if alone.Index != placed[0].Index {
-			e.TB.Fatalf("the first statement alone has index %d, want %d", alone.Index, placed[0].Index)
-		}
 
-		if _, err := e.desk.Submit(ctx, rival[0]); !drafting.Overtaken(err) {
+		const already = "is recorded already"
+		if _, err := e.desk.Submit(ctx, b[0]); !strings.Contains(fmt.Sprint(err), already) {
+			e.TB.Fatalf("the first statement alone gives %v, want a refusal that says %q", err, already)
+		}
+		_, err = e.desk.Submit(ctx, rival[0])
+		if !drafting.Overtaken(err) || strings.Contains(err.Error(), already) {
 			e.TB.Fatalf("a statement that was never recorded gives %v, want it overtaken", err)
 		}
 	})
