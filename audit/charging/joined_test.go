@@ -24,30 +24,11 @@ func TestARefusedSessionTakesNoPageFromAfterARestart(t *testing.T) {
 func TestAPageThatDisprovesASessionMakesTheBillIncomplete(t *testing.T) {
 	for _, late := range []string{"the first end", "the second begin", "an error"} {
 		t.Run(late, func(t *testing.T) {
-			w := &world{t: t, running: true, page: 7, total: 1000, now: month(0)}
-			before := w.threePages("G")
-			w.now = month(1) + 86_400
-			w.page = 1
-			first := w.threePages("G")
-			w.page = 1
-			second := w.threePages("M")
-			w.now = month(2) + 86_400
-			after := w.threePages("G")
-
-			m := &importer{t: t, key: key(t), version: 2}
-			m.take(before...)
+			m, first, second := sessionsAcrossARestart(t, month(1)+3*86_400)
 			m.take(first[0], first[1], second[2])
-			m.take(after...)
-			if bill := m.bill(month(1), month(2)); !bill.Complete {
-				t.Fatalf("the ledger looks like a sound station's, but the bill is incomplete: %+v", bill)
-			}
-
 			pages := map[string]*charging.Record{"the first end": first[2], "the second begin": second[0],
 				"an error": second[1]}
-			m.take(pages[late])
-			if bill := m.bill(month(1), month(2)); bill.Complete {
-				t.Errorf("the bill is complete: %+v", bill)
-			}
+			m.expectToMakeJanuaryIncomplete(pages[late])
 		})
 	}
 }
@@ -56,31 +37,39 @@ func TestAPageThatDisprovesASessionMakesTheBillIncomplete(t *testing.T) {
 func TestAPageThatDisprovesAVoidSessionMakesEarlierBillsIncomplete(t *testing.T) {
 	for _, late := range []string{"the first end", "the second begin"} {
 		t.Run(late, func(t *testing.T) {
-			w := &world{t: t, running: true, page: 7, total: 1000, now: month(0)}
-			before := w.threePages("G")
-			w.now = month(1) + 86_400
-			w.page = 1
-			first := w.threePages("G")
-			w.now = month(2) + 86_400
-			w.page = 1
-			second := w.threePages("M")
-			w.now = month(3) + 86_400
-			after := w.threePages("G")
-
-			m := &importer{t: t, key: key(t), version: 2}
-			m.take(before...)
+			m, first, second := sessionsAcrossARestart(t, month(2)+86_400)
 			m.take(first[0], second[1], second[2])
-			m.take(after...)
-			if bill := m.bill(month(1), month(2)); !bill.Complete {
-				t.Fatalf("the ledger looks like that of one long session, but the bill is incomplete: %+v", bill)
-			}
-
 			pages := map[string]*charging.Record{"the first end": first[2], "the second begin": second[0]}
-			m.take(pages[late])
-			if bill := m.bill(month(1), month(2)); bill.Complete {
-				t.Errorf("the bill is complete: %+v", bill)
-			}
+			m.expectToMakeJanuaryIncomplete(pages[late])
 		})
+	}
+}
+
+// sessionsAcrossARestart signs T1 to T3 twice: in January, and with a meter error at secondBegin. The importer has
+// only the sessions before and after those two.
+func sessionsAcrossARestart(t *testing.T, secondBegin int64) (m *importer, first, second []*charging.Record) {
+	t.Helper()
+	w := &world{t: t, running: true, page: 7, total: 1000, now: month(0)}
+	m = &importer{t: t, key: key(t), version: 2}
+	m.take(w.threePages("G")...)
+	w.page, w.now = 1, month(1)+86_400
+	first = w.threePages("G")
+	w.page, w.now = 1, secondBegin
+	second = w.threePages("M")
+	w.now = month(3) + 86_400
+	m.take(w.threePages("G")...)
+	return m, first, second
+}
+
+// expectToMakeJanuaryIncomplete checks that the bill is complete until the records are imported, and no longer.
+func (m *importer) expectToMakeJanuaryIncomplete(records ...*charging.Record) {
+	m.t.Helper()
+	if bill := m.bill(month(1), month(2)); !bill.Complete {
+		m.t.Fatalf("the ledger looks like a sound station's, but the bill is incomplete: %+v", bill)
+	}
+	m.take(records...)
+	if bill := m.bill(month(1), month(2)); bill.Complete {
+		m.t.Errorf("the bill is complete: %+v", bill)
 	}
 }
 

@@ -80,6 +80,10 @@ func (p *planner) dropKnownSessions(pages []*page) []*page {
 
 // planRun decides whether a run is known, is imported or must wait.
 func (p *planner) planRun(r *run) {
+	if !r.isWhole() && p.hidesBehindItsNumber(r.first()) && !p.staysIncomplete(r) {
+		p.planHiddenRun(r)
+		return
+	}
 	entry := r.entry()
 	if p.recognise(&entry, entry.Equal) {
 		return
@@ -107,6 +111,31 @@ func (p *planner) planRun(r *run) {
 		waiting = r.pages
 	}
 	p.batch.Waiting = append(p.batch.Waiting, recordsOf(waiting)...)
+}
+
+// hidesBehindItsNumber reports whether the page has no running total, and has the number of another page that is on
+// the ledger and may be later. A bill would then find no gap in the page numbers while the page waits.
+func (p *planner) hidesBehindItsNumber(pg *page) bool {
+	if p.version1 || pg.Total().Present() {
+		return false
+	}
+	mayBeLater := func(e *account.Entry) bool {
+		isEarlier := e.End().Comparable(pg.Begin()) && e.End().Time <= pg.Begin().Time
+		return !isEarlier && !pg.belongsTo(e)
+	}
+	return p.findTransaction(pg.FirstPage(), mayBeLater) != nil
+}
+
+// planHiddenRun imports each new page of a run, so that bills notice it. The run also waits for the rest of its
+// session, which then supersedes those measurements.
+func (p *planner) planHiddenRun(r *run) {
+	for _, pg := range r.pages {
+		if !p.recognise(&pg.Entry, pg.belongsTo) {
+			alone := &run{pages: []*page{pg}, result: resultOf([]*Record{pg.record})}
+			p.addImport(p.measurementOf(alone))
+		}
+	}
+	p.batch.Waiting = append(p.batch.Waiting, recordsOf(r.pages)...)
 }
 
 // planSession plans the import of a whole run, whose result is session. If version 1.0.0 measured the session with a
@@ -377,6 +406,9 @@ func (p *page) hasTotalOutside(e *account.Entry) bool {
 func (p *page) isIntermediateReadingOf(e *account.Entry) bool {
 	if p.FirstPage() <= e.FirstPage() {
 		return false
+	}
+	if !e.Version1 && p.FirstPage() == e.LastPage() && p.EndedAt() != e.EndedAt() {
+		return false // the last page has the last reading
 	}
 	timesUsable := e.Values[ocmf2.ValueTimeError] == 0
 	if timesUsable && (p.EndedAt() < e.BegunAt() || p.EndedAt() > e.EndedAt()) {

@@ -21,6 +21,7 @@ type truth struct {
 	endedAt, energy, export int64 // Unix seconds and Wh
 	void                    bool  // it has an error or no end
 	lost                    bool  // one of its records never arrives
+	unrecorded              bool  // one of its records is in no measurement
 	stray                   bool  // the running total rose between the session before and this one
 }
 
@@ -32,6 +33,7 @@ type world struct {
 
 	running, perSession, exports, driver bool // which registers and fields the records have
 	restartsOften                        bool // before about every other session; no page is lost
+	mayHideRestart                       bool // a bill may be wrong if its assumption noHiddenRestart is false
 
 	page, fiscal, now       int64
 	total, session, fedBack int64 // Wh
@@ -107,6 +109,9 @@ func (w *world) live(rng *rand.Rand, faulty bool) (arriving []*charging.Record) 
 		// A lost begin after a restart would join this session to one without an end. No ledger can show that.
 		keepsBegin := inner && w.page == 1 && w.sessions[len(w.sessions)-1].mayLackEnd()
 		w.sessions, w.unset, w.session = append(w.sessions, s), fault(), 0
+		if w.restartsOften && inner && rng.IntN(5) == 0 {
+			w.unset = true // a power failure often resets the clock too
+		}
 		w.oneSession(s, shape, rng, fault)
 		for _, r := range w.records[from:] {
 			w.owner[r] = s
@@ -178,7 +183,11 @@ func TestCompleteMeansThatTheArithmeticCloses(t *testing.T) {
 
 // Frequent restarts give many pages the same number, so a shuffled import often pairs a begin with the wrong end.
 func TestCompleteMeansThatTheArithmeticClosesAfterManyRestarts(t *testing.T) {
-	forEachStation(t, func(t *testing.T, rng *rand.Rand, _ uint64) { checkRestartingStation(t, rng) })
+	forEachStation(t, func(t *testing.T, rng *rand.Rand, i uint64) {
+		w := newRestartingWorld(t, rng, i%3 == 0)
+		w.mayHideRestart = true
+		w.check(rng, true)
+	})
 }
 
 // forEachStation runs check as a subtest for each of many seeds.
@@ -205,12 +214,14 @@ func checkStation(t *testing.T, rng *rand.Rand, faulty bool) {
 	newWorld(t, rng).check(rng, faulty)
 }
 
-func checkRestartingStation(t *testing.T, rng *rand.Rand) {
+func newRestartingWorld(t *testing.T, rng *rand.Rand, withoutTotal bool) *world {
 	t.Helper()
 	w := newWorld(t, rng)
 	w.restartsOften = true
-	w.running = true // otherwise a bill relies on the assumption noHiddenRestart
-	w.check(rng, true)
+	if withoutTotal {
+		w.running, w.perSession = false, true
+	}
+	return w
 }
 
 func newWorld(t *testing.T, rng *rand.Rand) *world {
@@ -287,6 +298,7 @@ func (w *world) check(rng *rand.Rand, faulty bool) {
 			t.Errorf("session %d is billed %d times: %+v", i, billed[s], s)
 		}
 	}
+	w.markUnrecorded(m.imported)
 	w.checkPeriod(whole, 0, month(12), faulty)
 	sum := m.bill(0, month(1)).Registers[0].Amount + m.bill(month(5), 0).Registers[0].Amount
 	for n := 1; n < 5; n++ {
@@ -297,6 +309,42 @@ func (w *world) check(rng *rand.Rand, faulty bool) {
 	if sum != whole.Registers[0].Amount {
 		t.Errorf("the periods add up to %d mWh, the whole bill is %d mWh", sum, whole.Registers[0].Amount)
 	}
+	m.expectWaitingRecordsToSettle()
+}
+
+// expectWaitingRecordsToSettle checks that an importer which polls without new records stops adding measurements. One
+// import can end the wait of other records, so that may take several polls.
+func (m *importer) expectWaitingRecordsToSettle() {
+	for range len(m.waiting) + 1 {
+		if len(m.take().Import) == 0 {
+			return
+		}
+	}
+	m.t.Errorf("%d waiting records are imported again and again", len(m.waiting))
+}
+
+func (w *world) markUnrecorded(imported []charging.Measurement) {
+	recorded := map[*charging.Record]bool{}
+	for _, one := range imported {
+		for _, r := range one.Records {
+			recorded[r] = true
+		}
+	}
+	for r, s := range w.owner {
+		s.unrecorded = s.unrecorded || !recorded[r]
+	}
+}
+
+// hidesRestart reports whether the bill names the assumption noHiddenRestart, and the ledger lacks a page of the
+// period. Without a running total, that ledger can be the same as a sound station's.
+func (w *world) hidesRestart(s *billing.Bill, from, until int64) bool {
+	isNamed := slices.ContainsFunc(s.Assumptions, func(a billing.Assumption) bool {
+		return a.ID == billing.NoHiddenRestart
+	})
+	lacksPage := slices.ContainsFunc(w.sessions, func(one *truth) bool {
+		return one.unrecorded && from <= one.endedAt && one.endedAt < until
+	})
+	return !w.running && isNamed && lacksPage
 }
 
 func (w *world) checkPeriod(s *billing.Bill, from, until int64, faulty bool) {
@@ -304,6 +352,9 @@ func (w *world) checkPeriod(s *billing.Bill, from, until int64, faulty bool) {
 		if !faulty {
 			w.t.Errorf("no fault, but from %d the bill is incomplete: %+v", from, s)
 		}
+		return
+	}
+	if w.mayHideRestart && w.hidesRestart(s, from, until) {
 		return
 	}
 	var energy, export int64

@@ -77,6 +77,7 @@ func Read(rows []Row) *History {
 		c.checkItem(i)
 	}
 	c.reportJoinedSessions()
+	c.reportSessionsJoinedInTime()
 	c.reportAmbiguousPlaces()
 	c.reportEnds(fiscalReadings)
 	c.assumeAboutGaps()

@@ -104,7 +104,16 @@ func (e *Entry) contains(part *Entry) bool {
 	byPages := e.FirstPage() <= part.FirstPage() && part.LastPage() <= e.LastPage()
 	byTime := e.BegunAt() <= part.BegunAt() && part.EndedAt() <= e.EndedAt()
 	byRegister := e.Import().Begin <= part.Import().Begin && part.Import().End <= e.Import().End
-	return byPages && byTime && (byRegister || !e.IsValid())
+	return byPages && byTime && (byRegister || !e.IsValid()) && !part.isForeignFragment(e)
+}
+
+// isForeignFragment reports whether e is a fragment that has neither the begin nor the end of session. It matters only
+// without a running total, when the times of a wrong pair can span other sessions.
+func (e *Entry) isForeignFragment(session *Entry) bool {
+	if !e.isFragment() || e.Version1 || session.Version1 || session.Total().Present() {
+		return false
+	}
+	return e.BegunAt() != session.BegunAt() && e.EndedAt() != session.EndedAt()
 }
 
 // remeasures reports whether e is the session that version 1.0.0 measured as earlier. The versions may read different

@@ -41,3 +41,32 @@ func (c *checker) reportJoinedSessions() {
 func (it *item) beginsApartFrom(session *item) bool {
 	return isProvenBefore(it.Begin(), session.Begin()) || isProvenBefore(session.End(), it.Begin())
 }
+
+// reportSessionsJoinedInTime is like reportJoinedSessions, for sessions without running totals. The evidence is
+// another item that has one of the session's page numbers, and ends within its times.
+func (c *checker) reportSessionsJoinedInTime() {
+	if !hasRestart(c.items) {
+		return
+	}
+	var index Index
+	for _, it := range c.items {
+		index.Add(&it.Entry)
+	}
+	for _, session := range c.items {
+		if !session.IsSession() || !session.isMultiPage() || session.hasRunningTotals() {
+			continue
+		}
+		for other := range index.overlapping(&session.Entry) {
+			endsWithin := session.BegunAt() < other.EndedAt() && other.EndedAt() < session.EndedAt()
+			if !endsWithin || other.SameBegin(&session.Entry) {
+				continue
+			}
+			f := findingAbout(Fault, session, "%s may join two sessions, because another %s ends within its times",
+				session.Pages(), other.Pages())
+			f.Earliest = min(f.Earliest, session.earliestBegin)
+			f.extendTo(session.Begin().Time)
+			c.report(f)
+			break
+		}
+	}
+}
