@@ -57,6 +57,7 @@ type charger struct {
 	resetBefore     []int              // indices of the sessions that follow a reset of the registers
 	resets          []int              // indices of the records that follow a reset of the registers
 	strays          []int              // indices of the records that follow energy between sessions
+	totals          []signedTotal      // of all readings
 	firstWithNewKey int                // index of the first record that is signed with replacementKey, or 0
 	undated         []int              // indices of the sessions with a wrong clock
 	claimedEnds     map[int]int64      // by session, the end that a jumping clock shows
@@ -97,6 +98,7 @@ type instant struct {
 }
 
 func (c *charger) read(clock func(time.Time) string, reason string, session int64) instant {
+	c.recordTotal()
 	return instant{clock(c.now), reason, "G", session, c.total, c.exported}
 }
 

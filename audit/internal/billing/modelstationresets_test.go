@@ -39,6 +39,24 @@ func (c *charger) resetRegisters() {
 	}
 }
 
+// A signedTotal is the running total of a reading.
+type signedTotal struct {
+	wh, at int64 // at is in Unix nanoseconds
+	resets int   // the number of earlier resets
+}
+
+// recordTotal records whether the running total is back at a value from before a reset. If the pages in between are
+// missing, the total seems not to have moved.
+func (c *charger) recordTotal() {
+	now := signedTotal{wh: c.total, at: c.now.UnixNano(), resets: len(c.resets)}
+	for _, earlier := range c.totals {
+		if now.wh > 0 && earlier.wh == now.wh && earlier.resets < now.resets {
+			c.breaks(NoErrorInMissingPages, earlier.at, now.at)
+		}
+	}
+	c.totals = append(c.totals, now)
+}
+
 // keyOf returns the key that signs record i.
 func (c *charger) keyOf(i int) *ecdsa.PrivateKey {
 	if c.firstWithNewKey > 0 && i >= c.firstWithNewKey {

@@ -29,7 +29,7 @@ var stationPremises = [...]struct {
 	account.OneSession: {RecordsOfOneSession,
 		"no session within %s of meter %s joins records from both sides of a restart of the page counter"},
 	account.NoHiddenError: {NoErrorInMissingPages,
-		"the pages that may be missing before %s of meter %s report no error, and no earlier end of a session"},
+		"the pages that may be missing before %s of meter %s show no error, no reset and no earlier end of a session"},
 	account.ImportRegister: {ImportRegisterRead,
 		"module ocmf 1.0.0 read the import register in %s of meter %s, and no energy was exported"},
 	account.NoHiddenReset: {NoHiddenRestart,

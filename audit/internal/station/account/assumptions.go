@@ -12,7 +12,7 @@ const (
 	RightClock      Premise = iota // a clock that is not signed as synchronised was right
 	NoHiddenRestart                // page numbers without a running total were not repeated by a restart
 	OneSession                     // the records of a session are not from both sides of a restart
-	NoHiddenError                  // missing pages without energy report no error, and no earlier end of a session
+	NoHiddenError                  // missing pages between equal totals show no error, reset or earlier end
 	ImportRegister                 // version 1.0.0 read the import register, and nothing was exported
 	NoHiddenReset                  // a page with a running total of zero does not follow a reset and a restart
 )
