@@ -8,7 +8,7 @@ SHELL := /bin/bash
 MAKEFLAGS += --no-builtin-rules
 
 # The Go toolchain for all targets. `go` downloads it once. If the download fails, the installed Go is used.
-PINNED_GO := go1.27.4
+PINNED_GO := go1.27.3
 ifndef GOTOOLCHAIN
 export GOTOOLCHAIN := $(shell GOTOOLCHAIN=$(PINNED_GO) go version >/dev/null && echo $(PINNED_GO) || echo local)
 ifeq ($(GOTOOLCHAIN),local)

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # Builds the binaries of a release: previous.sh RELEASE DIR. RELEASE is a version or a commit. If a shallow clone lacks
-# the commit, the script reports that and leaves DIR empty.
+# the commit, the script reports that and leaves DIR empty. It uses this checkout's Go toolchain, not the release's.
 set -euo pipefail
 
-commit=$("$(dirname "$0")/../../tools/release.sh" commit "$1")
+root=$(dirname "$0")/../..
+eval "$(make --no-print-directory -C "$root" env)"
+commit=$("$root/tools/release.sh" commit "$1")
 mkdir -p "$2"
 out=$(realpath "$2")
 rm -f "$out"/lacre "$out"/lacre-*

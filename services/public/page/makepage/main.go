@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	toolchain = "go1.27.4" // the output bytes depend on it
+	toolchain = "go1.27.3" // the output bytes depend on it
 	committed = "services/public/page"
 	// The original encoding/json, which Go 1.26 builds use too, is much smaller than the one on top of json/v2.
 	experiment = "nojsonv2"
