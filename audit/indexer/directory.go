@@ -267,7 +267,7 @@ func (d *Directory) different(day string, files map[string][]byte) (names []stri
 			names = append(names, path.Join(folder, name))
 		}
 	}
-	return names, fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
+	err = fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) { // the folder is missing; its files are already listed
 			return nil
 		}
@@ -276,6 +276,7 @@ func (d *Directory) different(day string, files map[string][]byte) (names []stri
 		}
 		return err
 	})
+	return names, err
 }
 
 // Older lists the closed days whose summaries lack objections because an older release wrote them.

@@ -48,7 +48,7 @@ func (s *writer) interruptCopies() (done func()) {
 func (s *Store) copyDB(ctx context.Context, give Give) (tip, error) {
 	if s.tail == nil { // read-only: there are no commits
 		var t tip
-		return t, s.reading(nil, func(tx *bbolt.Tx) (err error) {
+		err := s.reading(nil, func(tx *bbolt.Tx) (err error) {
 			if t, err = readTip(tx); err != nil {
 				return err
 			}
@@ -57,6 +57,7 @@ func (s *Store) copyDB(ctx context.Context, give Give) (tip, error) {
 				return err
 			})
 		})
+		return t, err
 	}
 	for range copyAttempts {
 		t, c, err := s.copyAside(ctx)

@@ -240,7 +240,7 @@ func (s *reader) Load(height uint64) (_ Stored, failed error) {
 	}
 	out := Stored{Ref: value.ref, Leaves: leaves}
 	height, t := value.ref.Height, s.recent.Load().tip
-	return out, s.eachFrame(&value, func(i int, p placed, r *frames) error {
+	err = s.eachFrame(&value, func(i int, p placed, r *frames) error {
 		index := value.ref.FirstIndex + uint64(i)
 		if leaves == nil {
 			leaf, err := r.read(p.leaf, kindRecord, index)
@@ -268,6 +268,7 @@ func (s *reader) Load(height uint64) (_ Stored, failed error) {
 		out.RawVectors = append(out.RawVectors, RawVector{Leaf: i, Bytes: raw})
 		return nil
 	})
+	return out, err
 }
 
 // Leaves returns the exact bytes of a block's leaves, with the header last, or ErrNotStored if the block is not
@@ -280,11 +281,12 @@ func (s *reader) Leaves(height uint64) ([][]byte, error) {
 	if value.cold != nil {
 		return s.coldRecords(value.ref.FirstIndex, value.ref.Size)
 	}
-	return leaves, s.eachFrame(&value, func(i int, p placed, r *frames) error {
+	err = s.eachFrame(&value, func(i int, p placed, r *frames) error {
 		leaf, err := r.read(p.leaf, kindRecord, value.ref.FirstIndex+uint64(i))
 		leaves = append(leaves, leaf)
 		return err
 	})
+	return leaves, err
 }
 
 // CosignatureAt returns the exact signature lines that this replica committed with a block, or nil if it did not
