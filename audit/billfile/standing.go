@@ -64,11 +64,10 @@ func (s Standing) open(certificate *tlog.Certificate) (*provenStatements, error)
 		return nil, errors.New("the header of the newest block is missing")
 	}
 
-	const latestSecond = 1 << 33 // as for receipts
 	p := &provenStatements{
 		bySubject: map[string][]receipt.Stated{},
 		tree:      tree,
-		asOf:      time.Unix(int64(min(certificate.MedianTime(), latestSecond)), 0).UTC(),
+		asOf:      time.Unix(0, certificate.MedianTimeUnixNano()).UTC(),
 		blockTime: time.Unix(0, lastHeader.GetBlockTimeUnixNano()).UTC(),
 	}
 	if p.register, err = state.OpenRegister(lastHeader, s.Register); err != nil {

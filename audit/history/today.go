@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/core/notation"
@@ -66,7 +65,7 @@ func Since(ledger *follower.Snapshot, c *Chronicle, r *receipt.Receipt,
 	if err != nil {
 		return nil, nil, err
 	}
-	asOf := max(head.BlockTimeUnixNano, int64(min(certificate.MedianTime(), 1<<33))*int64(time.Second))
+	asOf := max(head.BlockTimeUnixNano, certificate.MedianTimeUnixNano())
 	t := &Today{
 		Standing: string(state.MeterStandingAt(meter, unixNano)), At: notation.Moment(unixNano),
 		CertifiedHeight: head.Height, AsOf: notation.Moment(asOf), Later: []MeterStatement{},

@@ -370,8 +370,7 @@ func (c *collector) certificate(h *recordv1.BlockHeader) (uses []*Use, err error
 	}
 	take(Checkpoint, certificate.Log.Name, certificate.Log.KeyID, 0, "")
 	for _, s := range certificate.Cosignatures {
-		take(Cosignature, s.Name, s.KeyID, s.TimestampUnix,
-			"at "+notation.Moment(int64(min(s.TimestampUnix, 1<<33))*1_000_000_000))
+		take(Cosignature, s.Name, s.KeyID, s.TimestampUnix, "at "+notation.Moment(s.TimestampUnixNano()))
 	}
 	return uses, nil
 }

@@ -240,7 +240,7 @@ func (r *Reader) row(ctx context.Context, listed *ledgerv1.MeasuredValues, wante
 	}
 	return &Row{
 		Meter: r.options.Meter, Counter: counter, Record: certified.Proof.Index, CapturedAt: notation.Moment(captured),
-		CertifiedAt: notation.Moment(int64(min(certified.Proof.Certificate.MedianTime(), 1<<33)) * int64(time.Second)),
+		CertifiedAt: notation.Moment(certified.Proof.Certificate.MedianTimeUnixNano()),
 		Reading:     *reading, Development: tlog.Development(r.options.Trust.Origin()),
 		CapturedAtUnixNano: captured, EndsAtUnixNano: captured + durationNano(&certified.Sample.Header),
 		First: certified.Sample.Previous.IsZero(), Measurement: certified.Measurement,

@@ -56,7 +56,7 @@ func (m *Monitor) checkpoints(ctx context.Context) map[string]shown {
 			continue
 		}
 		one := shown{Height: response.GetHeight(), Size: c.Checkpoint.Size, Root: c.Checkpoint.Root,
-			Note: string(response.GetCertificate()), At: int64(min(c.MedianTime(), 1<<33)) * int64(time.Second)}
+			Note: string(response.GetCertificate()), At: c.MedianTimeUnixNano()}
 		if err = m.check(ctx, r.Client, c); err != nil {
 			m.refute(Finding{Kind: BadCertificate, Subject: subject, What: err.Error(), Checkpoints: []string{one.Note}}, one)
 		}

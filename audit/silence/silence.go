@@ -187,7 +187,7 @@ func asOf(o Options, head state.BlockRef, ofHead []byte) (int64, error) {
 			return 0, fmt.Errorf("%w: the certificate covers %d records with root %s, but their root is %s", ErrTwoLedgers,
 				head.Size, c.Checkpoint.Root.Short(), head.Root.Short())
 		}
-		latest = max(latest, int64(min(c.MedianTime(), 1<<33))*int64(time.Second))
+		latest = max(latest, c.MedianTimeUnixNano())
 	}
 	return latest, nil
 }

@@ -86,7 +86,7 @@ func (j Judge) Verify(encoded []byte) *Result {
 	}
 	v := verifier{file: c, checkpoint: certificate.Checkpoint, result: r}
 	r.Origin, r.TreeSize = v.checkpoint.Origin, v.checkpoint.Size
-	r.Cosigned = notation.Moment(int64(min(certificate.MedianTime(), 1<<33)) * 1_000_000_000)
+	r.Cosigned = notation.Moment(certificate.MedianTimeUnixNano())
 	if err := v.meter(); err != nil {
 		return r.refute("%v", err)
 	}

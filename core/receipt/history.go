@@ -177,7 +177,7 @@ func (c *checker) history() (string, error) {
 	if err := c.sealInForce(); err != nil {
 		return "", err
 	}
-	c.contents.Lives = &Lives{KnownUnixNano: certifiedAt(c.receipt), Corrections: corrections}
+	c.contents.Lives = &Lives{KnownUnixNano: c.receipt.Proof.Certificate.MedianTimeUnixNano(), Corrections: corrections}
 	for _, st := range statements {
 		c.contents.Lives.Meter = append(c.contents.Lives.Meter, Stated{Index: st.Index, Envelope: st.envelope})
 	}

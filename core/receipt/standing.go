@@ -110,11 +110,6 @@ func standing(r *Receipt, c *Contents) *Standing {
 	return s
 }
 
-// certifiedAt returns the median time of a receipt's certificate.
-func certifiedAt(r *Receipt) int64 {
-	return int64(min(r.Proof.Certificate.MedianTime(), 1<<33)) * second
-}
-
 // lines prints the standing by calling the given function for each line.
 func (s *Standing) lines(line func(name, format string, args ...any)) {
 	if s == nil {

@@ -144,7 +144,7 @@ func Describe(r *Receipt, contents *Contents) Summary {
 		Measured: names.Measured(r.Result), Period: describePeriod(r.Measurement, names),
 		Ledger: Position{
 			Origin: checkpoint.Origin, Index: r.Proof.Index, TreeSize: checkpoint.Size, Root: checkpoint.Root,
-			Cosigned: timeText(int64(min(r.Proof.Certificate.MedianTime(), 1<<33)) * second),
+			Cosigned: timeText(r.Proof.Certificate.MedianTimeUnixNano()),
 		},
 		Digests: Digests{
 			Network: s.NetworkID, Sample: s.Digest, RawVector: s.RawDigest,

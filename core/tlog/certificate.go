@@ -113,3 +113,6 @@ func (c *Certificate) MedianTime() uint64 {
 	slices.Sort(stamps)
 	return stamps[(len(stamps)-1)/2]
 }
+
+// MedianTimeUnixNano is like MedianTime but returns nanoseconds, with the cap of [Cosignature.TimestampUnixNano].
+func (c *Certificate) MedianTimeUnixNano() int64 { return unixNano(c.MedianTime()) }

@@ -162,6 +162,25 @@ func TestC4_LowerMedian(t *testing.T) {
 	}
 }
 
+func TestTimesInNanosecondsDoNotOverflow(t *testing.T) {
+	const latest = 8_589_934_592_000_000_000
+	for stamp, want := range map[uint64]int64{
+		1_700_000_000: 1_700_000_000_000_000_000,
+		1 << 33:       latest,
+		1<<33 + 1:     latest,
+		math.MaxInt64: latest,
+	} {
+		cosignature := tlog.Cosignature{TimestampUnix: stamp}
+		if got := cosignature.TimestampUnixNano(); got != want {
+			t.Errorf("a cosignature of %d s has %d ns, want %d", stamp, got, want)
+		}
+		certificate := &tlog.Certificate{Cosignatures: []tlog.Cosignature{cosignature}}
+		if got := certificate.MedianTimeUnixNano(); got != want {
+			t.Errorf("a certificate of %d s has %d ns, want %d", stamp, got, want)
+		}
+	}
+}
+
 func FuzzParseCertificate(f *testing.F) {
 	net := newNetwork(f, 4, 3, 5)
 	f.Add(net.certify(0, 1, 2).Text())

@@ -33,6 +33,19 @@ type Cosignature struct {
 // maxTimestamp is the specification's limit, 2^63-1.
 const maxTimestamp = 1<<63 - 1
 
+// latestSecond, in the year 2242, is the latest time stamp that is converted to nanoseconds. A cosigner may sign a
+// much later one, which would overflow an int64.
+const latestSecond = 1 << 33
+
+// unixNano converts a time stamp to nanoseconds. A time stamp after latestSecond counts as that second.
+func unixNano(timestampUnix uint64) int64 {
+	return int64(min(timestampUnix, latestSecond)) * 1_000_000_000
+}
+
+// TimestampUnixNano returns the time stamp in nanoseconds since the Epoch. To prevent an overflow, the result is
+// capped at 2^33 seconds, in the year 2242.
+func (s Cosignature) TimestampUnixNano() int64 { return unixNano(s.TimestampUnix) }
+
 // cosignedMessage returns the bytes that a cosigner signs: header, time and note body.
 func cosignedMessage(c Checkpoint, timestampUnix uint64) []byte {
 	b := append([]byte("cosignature/v1\ntime "), strconv.FormatUint(timestampUnix, 10)...)

@@ -7,7 +7,6 @@ import (
 	"iter"
 	"math/bits"
 	"slices"
-	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -69,7 +68,7 @@ func Open(ctx context.Context, client ledgerv1.LedgerServiceClient, trust tlog.C
 	if l.Head, _, err = l.header(ctx, c.Checkpoint.Size-1); err != nil {
 		return nil, err
 	}
-	l.AsOfUnixNano = max(l.Head.BlockTimeUnixNano, int64(min(c.MedianTime(), 1<<33))*int64(time.Second))
+	l.AsOfUnixNano = max(l.Head.BlockTimeUnixNano, c.MedianTimeUnixNano())
 	return l, nil
 }
 

@@ -28,7 +28,7 @@ func CheckCertifiedSince(ctx context.Context, client ledgerv1.LedgerServiceClien
 	if err != nil {
 		return err
 	}
-	certified := time.Unix(int64(min(certificate.MedianTime(), 1<<33)), 0)
+	certified := time.Unix(0, certificate.MedianTimeUnixNano())
 	if !certified.Before(since) {
 		return nil
 	}

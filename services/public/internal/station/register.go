@@ -169,7 +169,7 @@ func (r *Register) open(q Question) (*state.Register, error) {
 		tree.Root); err != nil {
 		return nil, fmt.Errorf("the header is not that of the certified block: %w", err)
 	}
-	r.AsOf = time.Unix(int64(min(certificate.MedianTime(), 1<<33)), 0).UTC()
+	r.AsOf = time.Unix(0, certificate.MedianTimeUnixNano()).UTC()
 	r.Origin = trusted.Origin()
 	r.Trust = trusted.Digest()
 	r.Development = tlog.Development(trusted.Origin()) != ""
