@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
 	"github.com/lacre-metrology/lacre/internal/failover"
 	"github.com/lacre-metrology/lacre/internal/patient"
@@ -41,7 +42,7 @@ const (
 // can be faulty, and otherwise after the timeout. It always makes a second pass, because an answer can fail to verify
 // when the configuration changes during a call. Only later passes include the nodes that are resting.
 func (c *Client) ask(ctx context.Context, p *pool, wait persistence, f func(*node) error) error {
-	maxFaulty := (len(p.nodes) - 1) / 3
+	maxFaulty := tlog.MaxFaulty(len(p.nodes))
 	pause := firstPause
 	began := time.Now()
 	for pass := 1; ; pass++ {

@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
@@ -155,7 +156,8 @@ func (c networkConfig) checkReplicas() error {
 				r.GetNodeId(), r.GetOrganisation())
 		}
 	}
-	q, faulty := int64(c.GetQuorum()), int64(n-1)/3
+	q := int64(c.GetQuorum())
+	faulty := int64(tlog.MaxFaulty(n))
 	if 2*q-int64(n) <= faulty || q > int64(n)-faulty {
 		return reason.New(reason.InvalidStatement, "quorum %d of %d replicas with %d faulty: want 2q-n > F and q <= n-F", q,
 			n, faulty)

@@ -44,6 +44,10 @@ type Group struct {
 	Members   []string // names of witnesses or earlier groups; a name can be a member only once in the whole policy
 }
 
+// MaxFaulty returns F, the number of faulty or malicious replicas that a network of the given size tolerates. It is
+// the largest F with replicas >= 3F+1 (rule C6), and 0 if there are no replicas.
+func MaxFaulty(replicas int) int { return (replicas - 1) / 3 }
+
 // Origin returns the origin of the log that the policy applies to.
 func (p *Policy) Origin() string { return p.Logs[0].Name }
 

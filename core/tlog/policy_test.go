@@ -133,6 +133,14 @@ func TestAssemblePicksExactlyTheQuorum(t *testing.T) {
 	}
 }
 
+func TestC6_MaxFaultyIsLessThanAThird(t *testing.T) {
+	for replicas, want := range []int{0, 0, 0, 0, 1, 1, 1, 2, 2, 2, 3} {
+		if got := tlog.MaxFaulty(replicas); got != want {
+			t.Errorf("%d replicas tolerate %d faulty ones, want %d", replicas, got, want)
+		}
+	}
+}
+
 func TestNestedGroups(t *testing.T) {
 	net := newNetwork(t, 4, 3, 5)
 	names := net.names

@@ -17,7 +17,7 @@ func (b *Bundle) replacedIn(later *tlog.Policy, c *tlog.Certificate) bool {
 		return false
 	}
 	remain := remaining(own, later, c)
-	return remain < len(c.Cosignatures) && remain <= (len(later.Witnesses)-1)/3
+	return remain < len(c.Cosignatures) && remain <= tlog.MaxFaulty(len(later.Witnesses))
 }
 
 // remaining counts the signers of a certificate whose keys a later policy still has. The policy own names their keys.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/sleep"
@@ -97,7 +98,7 @@ func (r reports) stampsOf(id string) (stamps []uint64) {
 }
 
 // maxFaulty returns the number of Byzantine replicas that the network tolerates.
-func (r reports) maxFaulty() int { return max(0, len(r.replicas)-1) / 3 }
+func (r reports) maxFaulty() int { return tlog.MaxFaulty(len(r.replicas)) }
 
 // standsStill reports whether most of the answering replicas see no progress.
 func (r reports) standsStill() bool {

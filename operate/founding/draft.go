@@ -58,7 +58,7 @@ func DefaultLimits() Limits {
 
 // DefaultQuorum returns the smallest quorum that rule C6 allows for n replicas: any two quorums share more
 // than F = floor((n-1)/3) replicas. For n = 3F+1 it is 2F+1.
-func DefaultQuorum(n int) uint32 { return uint32((n+(n-1)/3)/2 + 1) }
+func DefaultQuorum(n int) uint32 { return uint32((n+tlog.MaxFaulty(n))/2 + 1) }
 
 // checkNames checks that the names are safe to print in messages. The ledger checks everything else about
 // them.
@@ -344,7 +344,7 @@ func (d *Draft) Text() string {
 		notation.Moment(d.Terms.IssuedAtUnixNano))
 	fmt.Fprintf(&b, "quorum   %d of %d replicas: up to %d may be dishonest, and up to %d may be down\n",
 		d.Terms.Quorum, n,
-		(n-1)/3, max(0, n-int(d.Terms.Quorum)))
+		tlog.MaxFaulty(n), max(0, n-int(d.Terms.Quorum)))
 	fmt.Fprintf(&b, "ordering %s\n", OrderingText(d.Terms.Ordering, n))
 	fmt.Fprintf(&b, "records  version %d\n", config.GetRecordVersion())
 	l := d.Terms.Limits

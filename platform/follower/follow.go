@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/internal/sleep"
@@ -120,7 +121,7 @@ func (f *Follower) Run(ctx context.Context) error {
 		}
 		if refused := (*refusedError)(nil); kept != nil && errors.As(err, &refused) {
 			contradicted[followed] = true
-			if len(contradicted) > faultsOf(configured) { // at least one of them is honest
+			if len(contradicted) > tlog.MaxFaulty(configured) { // at least one of them is honest
 				chain, kept = f.discard(ctx, chain), nil
 			}
 		}

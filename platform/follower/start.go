@@ -10,6 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/blocks"
 	"github.com/lacre-metrology/lacre/internal/sleep"
@@ -151,7 +152,8 @@ func twoHistories(served, known *state.BlockRef) error {
 // replicas is enough.
 func (f *Follower) confirmed(ctx context.Context, from *contact, s *Snapshot) bool {
 	list := f.replicas.Load().list
-	missing := min(max(faultsOf(len(s.config.Message.GetReplicas())), faultsOf(len(list))), (len(list)-1)/2)
+	maxFaulty := max(tlog.MaxFaulty(len(s.config.Message.GetReplicas())), tlog.MaxFaulty(len(list)))
+	missing := min(maxFaulty, (len(list)-1)/2)
 	if missing == 0 {
 		return true
 	}

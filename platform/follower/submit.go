@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/sleep"
@@ -164,22 +165,19 @@ func (f *Follower) anyReplicaAccepts() bool {
 	return err == nil && s.Config().Message.GetOrdering() == recordv1.Ordering_ORDERING_BFT
 }
 
-// faultsOf returns how many of the given number of replicas might be faulty.
-func faultsOf(replicas int) int { return (replicas - 1) / 3 }
-
 // maxFaulty returns how many of the configured replicas might be faulty, which is the same number as for the whole
 // network. If the number of configured replicas does not exceed that, one of them has to be trusted (see Enough).
 func (f *Follower) maxFaulty(configured int) int {
 	s, err := f.Snapshot()
 	if err != nil {
-		return faultsOf(configured)
+		return tlog.MaxFaulty(configured)
 	}
-	return min(faultsOf(len(s.Config().Message.GetReplicas())), configured-1)
+	return min(tlog.MaxFaulty(len(s.Config().Message.GetReplicas())), configured-1)
 }
 
 // Enough returns how many of a network's replicas a node must be configured with, so that the faulty ones can
 // neither deceive nor stop it.
-func Enough(network int) int { return 2*faultsOf(network) + 1 }
+func Enough(network int) int { return 2*tlog.MaxFaulty(network) + 1 }
 
 // first returns the index of the replica that gets a submission first.
 func (r *replicas) first() int {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
@@ -37,7 +38,8 @@ func (s *startup) fetchTarget(
 	if !ok || to.height <= head {
 		return syncPoint{}, false
 	}
-	member := config.Replica(s.ledger.nodeID) != nil && !excluded(answers, (len(config.Message.GetReplicas())-1)/3)
+	maxFaulty := tlog.MaxFaulty(len(config.Message.GetReplicas()))
+	member := config.Replica(s.ledger.nodeID) != nil && !excluded(answers, maxFaulty)
 	unanswered := others.heard < others.needed && asked > maxQueryRounds
 	newKeys := len(s.confirmed(answers)) < len(answers)
 	outdated := awaits || head == 0 || s.leftBehind || !member || s.ledger.machine.Restoring() || unanswered || newKeys
@@ -74,7 +76,7 @@ func answersOf(ids []string, answers map[string]*replicav1.PositionResponse) map
 // this replica would skip entries and become unusable. Over Raft, the leader can cause the same harm anyway.
 func reportsNeeded(config *state.Config) int {
 	if config.Message.GetOrdering() == recordv1.Ordering_ORDERING_BFT {
-		return (len(config.Message.GetReplicas())-1)/3 + 1
+		return tlog.MaxFaulty(len(config.Message.GetReplicas())) + 1
 	}
 	return 1
 }

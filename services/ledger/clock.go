@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
 
@@ -43,7 +44,7 @@ type peerStamp struct {
 // the clock is within bounds, and whether that verdict has changed.
 func (w *clockWatch) observe(own string, cosigners []*ledgerv1.Cosigner, now time.Time) (within, news bool) {
 	offsets := w.fresh(own, cosigners, now)
-	f := (len(cosigners) - 1) / 3
+	f := tlog.MaxFaulty(len(cosigners))
 	if len(offsets) <= f {
 		w.since = time.Time{}
 		return !w.out, false

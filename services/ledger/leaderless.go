@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
 )
 
@@ -77,7 +78,7 @@ func whyLeftBehind(
 			ahead++
 		}
 	}
-	f := (len(config.Message.GetReplicas()) - 1) / 3
+	f := tlog.MaxFaulty(len(config.Message.GetReplicas()))
 	to, fetchable := mostReported(count, reportsNeeded(config)) // the point up to which the next start will fetch
 	switch {
 	case excluded(count, f):

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fsm"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/peers"
@@ -108,7 +109,7 @@ type positions struct {
 
 func summarise(config *state.Config, self string, answers map[string]*replicav1.PositionResponse) positions {
 	n := len(config.Message.GetReplicas())
-	p := positions{needed: n - (n-1)/3}
+	p := positions{needed: n - tlog.MaxFaulty(n)}
 	if config.Replica(self) != nil {
 		p.heard = 1
 	}

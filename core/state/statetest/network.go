@@ -127,7 +127,7 @@ func New(tb testing.TB, o Options) *Network {
 		Module: []byte("statetest module"),
 	}
 	n.Algorithm = digest.Plain(n.Module)
-	q := (o.Organisations - (o.Organisations-1)/3)
+	q := o.Organisations - tlog.MaxFaulty(o.Organisations)
 	config := &recordv1.NetworkConfig{
 		Header: &recordv1.StatementHeader{Subject: record.SubjectNetwork, Sequence: 1,
 			IssuedAtUnixNano: GenesisUnix * Second},

@@ -30,6 +30,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
@@ -85,7 +86,7 @@ type chain struct {
 }
 
 // needed returns F+1 under the newest configuration.
-func (c *chain) needed() int { return (len(c.InForce().Message.GetReplicas())-1)/3 + 1 }
+func (c *chain) needed() int { return tlog.MaxFaulty(len(c.InForce().Message.GetReplicas())) + 1 }
 
 // enough reports whether one of the offers must be honest. A chain proves that a configuration was in force, but not
 // that it still is, and an earlier one may have a smaller F. So the offers must come from F+1 organisations, and also

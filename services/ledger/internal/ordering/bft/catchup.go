@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"sync/atomic"
 
+	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 )
 
@@ -179,7 +180,7 @@ func (c *catchUp) transfer(ctx context.Context) error {
 	var there *members
 	for encoded, by := range count {
 		l, err := parseLandmark([]byte(encoded))
-		if err != nil || by <= faultsOf(len(known)) || there != nil && l.seq <= to.seq {
+		if err != nil || by <= tlog.MaxFaulty(len(known)) || there != nil && l.seq <= to.seq {
 			continue
 		}
 		if among, err := parseMembers(l.members); err == nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/signature"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 )
 
@@ -60,13 +61,10 @@ func newMembers(since uint64, replicas []ordering.Replica) (*members, error) {
 		return nil, errors.New("ordering: the membership has no replicas")
 	}
 	slices.Sort(m.numbers)
-	m.faults = faultsOf(len(replicas))
+	m.faults = tlog.MaxFaulty(len(replicas))
 	m.quorum = (len(replicas) + m.faults + 2) / 2 // the library's ceil((n+f+1)/2)
 	return m, nil
 }
-
-// faultsOf returns how many of the given number of replicas may be Byzantine: F of 3F+1.
-func faultsOf(replicas int) int { return (replicas - 1) / 3 }
 
 func (m *members) include(number uint64) bool { return m.ids[number] != "" }
 
