@@ -1,6 +1,6 @@
 // Package nearest suggests a correction for a misspelt name.
 //
-// Source: package internal/nearest, which the services use too.
+// Deprecated: the package only forwards to a private one, and remains for programs that already import it.
 package nearest
 
 import "github.com/lacre-metrology/lacre/internal/nearest"

@@ -1,4 +1,6 @@
 // Package child starts processes that exit when this process exits, for any reason.
+//
+// Deprecated: the package only forwards to a private one, and remains for programs that already import it.
 package child
 
 import (
