@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/enrolling"
+	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
@@ -61,7 +62,7 @@ the same reason, each signer who wants proof makes a separate challenge.`,
 			return a.WriteFile(out, challenge.Encode())
 		},
 	}
-	trust.Flags(c.Flags())
+	statements.EnrolmentFlags(c.Flags(), &trust)
 	c.Flags().StringVarP(&out, "out", "o", "", "`file` to write (default: stdout)")
 	return c
 }
@@ -88,7 +89,7 @@ type enrolled struct {
 func (e *enrolled) flags(f *pflag.FlagSet, prefix string) {
 	f.StringVar(&e.path, "enrolment", "", prefix+"`file` from \"lacre meter enrol\", with the meter's keys; it is "+
 		"checked, and its SHA-256 is recorded with the certificate")
-	e.trust.Flags(f)
+	statements.EnrolmentFlags(f, &e.trust)
 }
 
 // bind reads the enrolment, and returns the text of a certificate that names it. It refuses an output file that

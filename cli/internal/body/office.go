@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/enrolling"
 	"github.com/lacre-metrology/lacre/cli/internal/office"
+	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
@@ -68,7 +69,7 @@ PKCS11_PIN. Without a key, you can read and draft but not sign.`,
 	f.StringArrayVar(&o.names, "key-name", nil, "`NAME=ID`: name to show for the key with this id (repeat)")
 	f.StringVar(&o.listen, "listen", "",
 		"loopback `address` and port, such as 127.0.0.1:0 (default: chosen at random)")
-	o.chips.Flags(f)
+	statements.EnrolmentFlags(f, &o.chips)
 	a.Zone.Register(f, "in which dates and times are typed and shown (default: this computer's)")
 	f.BoolVar(&o.noBrowser, "no-browser", false, "only print the link")
 	f.BoolVar(&o.anyUser, "any-user", false, "on Linux: accept connections from other user ids, as a browser outside "+

@@ -16,8 +16,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/pflag"
-
 	"github.com/lacre-metrology/lacre/core/digest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/attestation"
@@ -33,14 +31,6 @@ import (
 type Trust struct {
 	Makers, Secret string
 	AcceptExpired  bool
-}
-
-// Flags declares --makers, --challenge-secret and --accept-expired.
-func (t *Trust) Flags(f *pflag.FlagSet) {
-	f.StringVar(&t.Makers, "makers", "", "for enrolments: file with the root certificates of trusted chip makers")
-	f.StringVar(&t.Secret, "challenge-secret", "", "for enrolments: file of your own secret for challenges to TPMs")
-	f.BoolVar(&t.AcceptExpired, "accept-expired", false,
-		"for enrolments: accept expired certificates from a trusted chip maker")
 }
 
 // secretPrefix keeps a public digest from being used as a secret by mistake.

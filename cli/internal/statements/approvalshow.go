@@ -102,7 +102,7 @@ statement.`,
 	c.Flags().BoolVar(&j.online, "online", false, "compare with the certified ledger (needs a connection)")
 	base.Alias(c.Flags(), "online", "follow")
 	compare.flags(c.Flags())
-	chips.Flags(c.Flags())
+	EnrolmentFlags(c.Flags(), &chips)
 	testReportFlag(c.Flags(), &testReport)
 	base.IgnoredWith(c, "digest", "full")
 	base.Rare(c, "makers", "challenge-secret", "accept-expired")

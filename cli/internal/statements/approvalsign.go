@@ -88,7 +88,7 @@ has, or a meter whose site and seal are not shown.`,
 	s.fitting.Flags(f)
 	s.comparing.flags(f)
 	s.answers.Flags(f)
-	s.chips.Flags(f)
+	EnrolmentFlags(f, &s.chips)
 	testReportFlag(f, &s.testReport)
 	f.StringVar(&s.module, "module", "", "`file` of the module being approved, which is checked against the schema "+
 		"before signing (default: the matching built-in module)")
