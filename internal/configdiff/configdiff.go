@@ -1,4 +1,4 @@
-// Package configdiff compares two configurations of a network, setting by setting.
+// Package configdiff decodes the configurations of a network, and compares them setting by setting.
 package configdiff
 
 import (
@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
@@ -20,6 +22,15 @@ type Change struct {
 	Name, Old, New string
 	Added, Removed bool
 	HasKeys        bool // its values are long, because they include keys
+}
+
+// ConfigurationOf decodes a statement that is a network configuration. It returns nil for any other kind.
+func ConfigurationOf(e *envelope.Envelope) (*recordv1.NetworkConfig, error) {
+	if e.PayloadType != record.TypeNetworkConfig {
+		return nil, nil
+	}
+	m := new(recordv1.NetworkConfig)
+	return m, record.Decode(e.Payload, record.MaxBytes, m)
 }
 
 // Changes returns the removed and changed settings, followed by the added ones.

@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/text/usererr"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
@@ -111,9 +112,9 @@ func Finish(stderr io.Writer, err error) int {
 		if coded.Err == nil {
 			return code
 		}
-	case errors.As(err, new(*drafting.InputError)):
+	case errors.As(err, new(*usererr.InputError)):
 		code = ExitUsage
-	case errors.As(err, new(*drafting.MismatchError)):
+	case errors.As(err, new(*usererr.MismatchError)):
 		code = ExitRefuted
 	case errors.Is(err, context.Canceled):
 		io.WriteString(stderr, "lacre: interrupted\n") //nolint:errcheck // the exit code says so too.

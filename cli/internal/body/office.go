@@ -21,6 +21,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/text/usererr"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -154,7 +155,7 @@ func (o *officeRun) config(a *base.App) (c office.Config, err error) {
 		for _, flag := range flags {
 			name, value, _ := strings.Cut(flag, "=")
 			if err := set.Set(name, value); err != nil {
-				return nil, &drafting.InputError{Field: name, Err: err}
+				return nil, &usererr.InputError{Field: name, Err: err}
 			}
 		}
 		m.bench.Recording.Files = files

@@ -9,7 +9,7 @@
 //  3. [Review.Confirm] with the digest that the signer received separately, then [Review.Sign] with each key;
 //  4. [Desk.Submit], or [Desk.SubmitAll] for a file with many statements.
 //
-// Messages name an input by its flag on the command line. [InputError.Field] has the same name, for a form.
+// Messages name an input by its flag on the command line. [usererr.InputError.Field] has the same name, for a form.
 package drafting
 
 import (

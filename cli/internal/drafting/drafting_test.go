@@ -7,6 +7,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
+	"github.com/lacre-metrology/lacre/internal/text/usererr"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
@@ -55,7 +56,7 @@ func TestSigningNeedsTheConfirmedDigest(t *testing.T) {
 	if err = review.Sign("body", key); !errors.Is(err, ErrNotConfirmed) {
 		t.Errorf("Sign before Confirm: %v", err)
 	}
-	if _, ok := errors.AsType[*MismatchError](review.Confirm(digest.Plain(nil).String())); !ok {
+	if _, ok := errors.AsType[*usererr.MismatchError](review.Confirm(digest.Plain(nil).String())); !ok {
 		t.Error("Confirm accepted another digest")
 	}
 	if err = review.Sign("body", key); !errors.Is(err, ErrNotConfirmed) {
@@ -94,7 +95,7 @@ func TestWrongInputNamesItsField(t *testing.T) {
 		"until":       second(desk.DraftDoubt(ctx, Doubt{Meter: "m", Reason: "r", FromUnixNano: 2, UntilUnixNano: 1})),
 		"test-report": second(desk.DraftApproval(ctx, Approval{Module: "speed"})),
 	} {
-		if input, ok := errors.AsType[*InputError](err); !ok || input.Field != field {
+		if input, ok := errors.AsType[*usererr.InputError](err); !ok || input.Field != field {
 			t.Errorf("%s: got %v", field, err)
 		}
 	}

@@ -36,8 +36,8 @@ func IsFingerprint(typed string) bool {
 	return len(digits) == fingerprintDigits && strings.Trim(digits, "0123456789") == ""
 }
 
-// CheckFingerprint returns a [MismatchError] unless the typed text is the fingerprint of d. The error does not reveal
-// that fingerprint.
+// CheckFingerprint returns a [usererr.MismatchError] unless the typed text is the fingerprint of d. The error does
+// not reveal that fingerprint.
 func CheckFingerprint(typed string, d digest.Digest) error {
 	if ungrouped(typed) != ungrouped(Fingerprint(d)) {
 		return mismatch("%.80q is not the fingerprint of this file: check it with its sender, and do not sign if it "+

@@ -8,19 +8,11 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/ranges"
+	"github.com/lacre-metrology/lacre/internal/text/usererr"
 )
 
-// An InputError reports an input that is missing, malformed or inconsistent with another.
-type InputError struct {
-	Field string // the input's flag, without dashes; empty if the error is not about a single flag
-	Err   error
-}
-
-func (e *InputError) Error() string { return e.Err.Error() }
-func (e *InputError) Unwrap() error { return e.Err }
-
 func wrong(field, format string, args ...any) error {
-	return &InputError{Field: field, Err: fmt.Errorf(format, args...)}
+	return &usererr.InputError{Field: field, Err: fmt.Errorf(format, args...)}
 }
 
 // refuseExcesses returns an InputError for the first of the values that are outside a module's limits, if there is one.
@@ -31,13 +23,9 @@ func refuseExcesses(excesses []ranges.Excess) error {
 	return wrong(excesses[0].Field, "%s", excesses[0].Refusal())
 }
 
-// A MismatchError reports that a digest, a module or its results differ from what a statement says.
-type MismatchError struct{ Err error }
-
-func (e *MismatchError) Error() string { return e.Err.Error() }
-func (e *MismatchError) Unwrap() error { return e.Err }
-
-func mismatch(format string, args ...any) error { return &MismatchError{fmt.Errorf(format, args...)} }
+func mismatch(format string, args ...any) error {
+	return &usererr.MismatchError{Err: fmt.Errorf(format, args...)}
+}
 
 // OrNow returns unixNano, or the current time if it is 0. That time is truncated to milliseconds, because signers
 // read it.

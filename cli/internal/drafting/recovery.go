@@ -8,13 +8,14 @@ import (
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/internal/configdiff"
 	"github.com/lacre-metrology/lacre/operate/batch"
 )
 
 // recoveryLoss returns the remark that says from which time a recovery loses records. The time comes from a block
 // header in the notes, and counts only if the recovery names that header. Other statements have no such remark.
 func recoveryLoss(e *envelope.Envelope, notes []*batch.Note) []Phrase {
-	config, err := ConfigurationOf(e)
+	config, err := configdiff.ConfigurationOf(e)
 	if err != nil || config.GetRecovery() == nil {
 		return nil
 	}

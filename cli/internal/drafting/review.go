@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/configdiff"
 	"github.com/lacre-metrology/lacre/internal/plural"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/batch"
@@ -178,7 +179,7 @@ func (d *Desk) Review(ctx context.Context, f File, o ReviewOptions) (*Review, er
 // examine notes and checks what the text of a statement does not show.
 func (d *Desk) examine(ctx context.Context, basis *signers.Basis, e *envelope.Envelope, name string,
 	o ReviewOptions) error {
-	if m, err := ConfigurationOf(e); err != nil {
+	if m, err := configdiff.ConfigurationOf(e); err != nil {
 		return err
 	} else if m != nil && basis != nil {
 		fate, err := basis.Nodes(m)
@@ -221,15 +222,6 @@ func differences(known *state.Config, m *recordv1.NetworkConfig) []string {
 		lines = append(lines, "warning: the draft does not follow that configuration, so the list includes other changes")
 	}
 	return append(lines, change.Difference(known.Message, m)...)
-}
-
-// ConfigurationOf decodes a statement that is a network configuration. It returns nil for any other kind.
-func ConfigurationOf(e *envelope.Envelope) (*recordv1.NetworkConfig, error) {
-	if e.PayloadType != record.TypeNetworkConfig {
-		return nil, nil
-	}
-	m := new(recordv1.NetworkConfig)
-	return m, record.Decode(e.Payload, record.MaxBytes, m)
 }
 
 // withRemedy adds a remedy to a refusal by a configuration that may be out of date.
@@ -301,7 +293,7 @@ func (r *Review) Finish() ([]byte, error) {
 
 // nextStep says what to do with a statement once all have signed it.
 func nextStep(e *envelope.Envelope) string {
-	if config, err := ConfigurationOf(e); err == nil && config.GetRecovery() != nil {
+	if config, err := configdiff.ConfigurationOf(e); err == nil && config.GetRecovery() != nil {
 		return `continue each replica with "lacre recovery apply"` // there is no network to submit it to
 	}
 	return `submit it with "lacre statement submit"`

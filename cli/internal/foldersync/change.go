@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/configdiff"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -147,7 +147,7 @@ func (r *changeRun) chooseAndSignChange(ctx context.Context, inForce *signers.Ba
 
 // warnOfNewcomers reminds the signer that the folder cannot prove whose key a new root key is.
 func (r *changeRun) warnOfNewcomers(change *envelope.Envelope) {
-	config, _ := drafting.ConfigurationOf(change) // pendingChanges has checked the change
+	config, _ := configdiff.ConfigurationOf(change) // pendingChanges has checked the change
 	for _, id := range state.NewRootKeys(r.ledger.Config.Message, config) {
 		if id != r.dir.organisation() {
 			r.user.Say("sign only after %s has told you by telephone that it has signed this fingerprint", id)

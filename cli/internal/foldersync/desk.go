@@ -12,8 +12,8 @@
 //   - a change: advanceChange, which also brings in new nodes with advanceNodes
 //   - recovery: advanceRecovery
 //
-// Messages name an input by its flag on the command line. A wrong request gives a [drafting.InputError], and a wrong
-// fingerprint or draft gives a [drafting.MismatchError].
+// Messages name an input by its flag on the command line. A wrong request gives a [usererr.InputError], and a wrong
+// fingerprint or draft gives a [usererr.MismatchError].
 package foldersync
 
 import (
@@ -25,10 +25,10 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/text/usererr"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -139,6 +139,8 @@ type Display interface {
 	// ChangeWithEffects is like Change, but reads the certified ledger, and adds warnings. If the ledger cannot be
 	// read, it shows the change alone and returns the error.
 	ChangeWithEffects(ctx context.Context, change *envelope.Envelope) error
+	// NodeStatement summarises the registration or revocation of a node.
+	NodeStatement(ctx context.Context, draft *envelope.Envelope)
 	// Losses warns if next stops measurements or leaves no redundancy.
 	Losses(ctx context.Context, inForce *state.Config, next *recordv1.NetworkConfig)
 	// Learnt shows what has changed in the directory.
@@ -147,5 +149,5 @@ type Display interface {
 
 // usage returns an error for a wrong request.
 func usage(format string, args ...any) error {
-	return &drafting.InputError{Err: fmt.Errorf(format, args...)}
+	return &usererr.InputError{Err: fmt.Errorf(format, args...)}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/text/usererr"
 )
 
 // A fingerprint is a draft's digest, shortened to 40 digits. Anyone can put a draft into the shared folder, so the
@@ -43,7 +44,7 @@ func chooseDraft[Draft any](user User, given string, drafts []*Draft, digestOf f
 	}
 	i := slices.IndexFunc(drafts, func(draft *Draft) bool { return isFingerprintOf(typed, digestOf(draft)) })
 	if i < 0 {
-		return nil, &drafting.MismatchError{Err: errors.New("not signed: no current draft in the folder has this " +
+		return nil, &usererr.MismatchError{Err: errors.New("not signed: no current draft in the folder has this " +
 			"fingerprint; check its 40 digits with the drafter, who may have to draft again")}
 	}
 

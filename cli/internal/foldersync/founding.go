@@ -9,8 +9,8 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/text/usererr"
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
 
@@ -147,7 +147,7 @@ func (r *foundingRun) chooseAndSignFounding(ctx context.Context) (*founding.Draf
 	}
 	isOwn := func(member *founding.Member) bool { return reflect.DeepEqual(member, r.dir.member) }
 	if !slices.ContainsFunc(draft.Members, isOwn) {
-		return nil, &drafting.MismatchError{Err: fmt.Errorf("not signed: the draft lacks your member file, so "+
+		return nil, &usererr.MismatchError{Err: fmt.Errorf("not signed: the draft lacks your member file, so "+
 			"someone else may appear in it as %s. Tell the other organisations not to sign it", r.dir.organisation())}
 	}
 	if err := r.signFounding(ctx, draft); err != nil {

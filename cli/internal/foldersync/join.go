@@ -11,7 +11,9 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/configdiff"
 	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/text/usererr"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
@@ -54,13 +56,13 @@ func advanceJoin(ctx context.Context, r *Run, request Request) error {
 		return nil
 	}
 
-	config, err := drafting.ConfigurationOf(invitation)
+	config, err := configdiff.ConfigurationOf(invitation)
 	if err != nil {
 		return err
 	}
 	entry := (&state.Config{Message: config}).Organisation(organisation)
 	if !bytes.Equal(entry.GetRootKey(), r.dir.member.RootKey.Bytes()) {
-		return &drafting.MismatchError{Err: fmt.Errorf("not signed: the draft lacks your root key, so someone else "+
+		return &usererr.MismatchError{Err: fmt.Errorf("not signed: the draft lacks your root key, so someone else "+
 			"appears in it as %s. Tell the other organisations not to sign it", organisation)}
 	}
 

@@ -10,7 +10,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -129,7 +128,7 @@ func (r *nodeRun) signNodeStatements(ctx context.Context, messages []nodeMessage
 		if err != nil {
 			return err
 		}
-		r.user.Say("%s", strings.TrimSpace(drafting.Brief(ctx, draft, nil)))
+		r.desk.Display.NodeStatement(ctx, draft)
 		drafts = append(drafts, draft)
 	}
 	agreed, err := r.askToSign()

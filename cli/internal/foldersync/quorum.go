@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/configdiff"
 	"github.com/lacre-metrology/lacre/internal/sleep"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
@@ -96,7 +96,7 @@ func (r *changeRun) isOwnChange(e *envelope.Envelope) bool {
 // canAdd reports whether a pending change makes another draft for node unnecessary. A member must have signed the
 // change, it must swap the replicas as planned, and any other replica that it adds must still run.
 func (r *changeRun) canAdd(ctx context.Context, e *envelope.Envelope, node plannedNode, inForce *signers.Basis) bool {
-	message, _ := drafting.ConfigurationOf(e) // pendingChanges has checked the change
+	message, _ := configdiff.ConfigurationOf(e) // pendingChanges has checked the change
 	next := &state.Config{Message: message}
 	stays := func(old founding.Node) bool { return next.Replica(old.ID) != nil }
 	if next.Replica(node.ID) == nil || slices.ContainsFunc(node.Replaces, stays) {

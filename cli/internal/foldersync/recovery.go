@@ -12,10 +12,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/internal/recoveries"
 	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/text/usererr"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/recovery"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -116,7 +116,7 @@ func advanceRecovery(ctx context.Context, run *Run, request RecoveryRequest, nam
 
 	if final := r.findFinal(); final != nil {
 		if r.request.Fingerprint != "" && !isFingerprintOf(r.request.Fingerprint, final.digest()) {
-			return &drafting.MismatchError{Err: errors.New("nothing was done: the folder has a complete recovery " +
+			return &usererr.MismatchError{Err: errors.New("nothing was done: the folder has a complete recovery " +
 				"with another fingerprint; check the 40 digits with the drafter")}
 		}
 		return r.conclude(final)
@@ -358,7 +358,7 @@ func (r *recoveryRun) chooseAndSign(ctx context.Context) error {
 		return err
 	}
 	if !p.removal.equal(r.named) {
-		return &drafting.MismatchError{Err: fmt.Errorf("not signed: the draft has %s, but you gave %s. Ask the owner "+
+		return &usererr.MismatchError{Err: fmt.Errorf("not signed: the draft has %s, but you gave %s. Ask the owner "+
 			"of each replica whether it is lost, because blocks that only lost replicas have are dropped",
 			p.removal, r.named)}
 	}
@@ -535,7 +535,7 @@ func (r *recoveryRun) checkFingerprint(stored *storedRecovery) error {
 	if r.request.Fingerprint == "" || isFingerprintOf(r.request.Fingerprint, stored.statement.Digest()) {
 		return nil
 	}
-	return &drafting.MismatchError{Err: errors.New("nothing was done: your last recovery has another fingerprint; " +
+	return &usererr.MismatchError{Err: errors.New("nothing was done: your last recovery has another fingerprint; " +
 		"check the 40 digits with the drafter")}
 }
 

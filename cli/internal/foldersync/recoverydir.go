@@ -11,12 +11,12 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/configdiff"
 	"github.com/lacre-metrology/lacre/internal/portable"
 	"github.com/lacre-metrology/lacre/internal/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
@@ -49,7 +49,7 @@ func (d *organisationDir) storedDraftOf(config *recordv1.NetworkConfig) ([]byte,
 	var stored *recordv1.NetworkConfig
 	draft, err := statement.ParseDraft(file)
 	if err == nil {
-		stored, err = drafting.ConfigurationOf(draft)
+		stored, err = configdiff.ConfigurationOf(draft)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s is damaged: %w; delete it to draft again", path, err)
@@ -137,7 +137,7 @@ func parseStoredRecovery(text []byte) (*storedRecovery, error) {
 	if err != nil {
 		return nil, err
 	}
-	stored.config, err = drafting.ConfigurationOf(stored.statement)
+	stored.config, err = configdiff.ConfigurationOf(stored.statement)
 	return stored, err
 }
 

@@ -9,13 +9,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/configdiff"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/signers"
 )
@@ -207,7 +207,7 @@ func conflictOf(a, b verifiedLock) string {
 func (f *SharedFolder) newestProven(known *signers.Basis) *signers.Basis {
 	var newestDraft uint64
 	for _, file := range f.configurations {
-		config, err := drafting.ConfigurationOf(file.statement)
+		config, err := configdiff.ConfigurationOf(file.statement)
 		if err != nil || config.GetRecovery() == nil {
 			continue
 		}
@@ -233,7 +233,7 @@ type proposal struct {
 }
 
 func parseProposal(e *envelope.Envelope, before *signers.Basis) (*proposal, error) {
-	config, err := drafting.ConfigurationOf(e)
+	config, err := configdiff.ConfigurationOf(e)
 	if err != nil {
 		return nil, err
 	}

@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/configdiff"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signedfile"
@@ -226,7 +226,7 @@ func (f *SharedFolder) authenticAddressFiles(ledger *ledgerView) []*addressFile 
 func (f *SharedFolder) changesNaming(organisation string) []*envelope.Envelope {
 	var changes []*envelope.Envelope
 	for _, file := range f.configurations {
-		config, err := drafting.ConfigurationOf(file.statement)
+		config, err := configdiff.ConfigurationOf(file.statement)
 		if err == nil && (&state.Config{Message: config}).Organisation(organisation) != nil {
 			changes = mergeChange(changes, file.statement)
 		}
@@ -251,7 +251,7 @@ func (f *SharedFolder) foundingSignatures(draft *founding.Draft) map[string][]fo
 func (f *SharedFolder) pendingChanges(inForce *signers.Basis) []*envelope.Envelope {
 	var pending []*envelope.Envelope
 	for _, file := range f.configurations {
-		config, _ := drafting.ConfigurationOf(file.statement) // Parties reports a malformed one
+		config, _ := configdiff.ConfigurationOf(file.statement) // Parties reports a malformed one
 		isNext := bytes.Equal(config.GetHeader().GetPredecessor(), inForce.Config.Digest.Bytes())
 		isRecovery := config.GetRecovery() != nil
 		if !isNext || isRecovery {

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/enrolling"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/internal/attestation"
+	"github.com/lacre-metrology/lacre/internal/text/usererr"
 	"github.com/lacre-metrology/lacre/meter/enrolment"
 )
 
@@ -90,7 +90,7 @@ func challenge(s *submission) (string, error) {
 		c, err = s.office.Examiner.Challenge(f, time.Now())
 	}
 	if err != nil {
-		return "", &drafting.InputError{Field: "enrolment", Err: err}
+		return "", &usererr.InputError{Field: "enrolment", Err: err}
 	}
 	id := s.office.documents.put(&document{name: "challenge.json", content: c.Encode()})
 	return s.finished(&result{Verdict: "challenged", Summary: []string{"meter/" + f.MeterID},

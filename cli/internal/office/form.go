@@ -18,11 +18,11 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/cli/internal/comparison"
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
+	"github.com/lacre-metrology/lacre/internal/text/usererr"
 	"github.com/lacre-metrology/lacre/internal/walltime"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
@@ -277,7 +277,7 @@ func (s *submission) do(run func(*submission) (string, error)) (next string, ok 
 	if s.dir != "" {
 		err = errors.Join(err, os.RemoveAll(s.dir))
 	}
-	if wrong, is := errors.AsType[*drafting.InputError](err); is {
+	if wrong, is := errors.AsType[*usererr.InputError](err); is {
 		s.refused(wrong.Field, err)
 	} else if faults, is := errors.AsType[batch.FaultsError](err); is {
 		for _, f := range faults { // of a form that was drafted as a table of one line

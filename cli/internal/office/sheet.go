@@ -15,6 +15,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/text/usererr"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/tabular"
@@ -33,7 +34,7 @@ func manyMeters(s *submission) (string, error) {
 	}
 	rows, remark, err := batch.ReadTable(s.path("spreadsheet"), s.text("sheet"))
 	if err != nil {
-		return "", &drafting.InputError{Field: "spreadsheet", Err: err}
+		return "", &usererr.InputError{Field: "spreadsheet", Err: err}
 	}
 	t.Rows = rows
 	if remark != "" {
@@ -58,7 +59,7 @@ func manyMeters(s *submission) (string, error) {
 		return "", errFaults
 	}
 	if err != nil { // the file's name is shown beside the field
-		return "", &drafting.InputError{Field: "spreadsheet", Err: errors.New(strings.TrimPrefix(err.Error(), t.Name+": "))}
+		return "", &usererr.InputError{Field: "spreadsheet", Err: errors.New(strings.TrimPrefix(err.Error(), t.Name+": "))}
 	}
 	return next, nil
 }

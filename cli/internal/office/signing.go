@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/internal/text/usererr"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typetest"
@@ -195,7 +196,7 @@ func (v *review) sign(s *submission) (string, error) {
 		return "", errFaults
 	}
 	if err != nil {
-		return "", &drafting.InputError{Field: "key", Err: err}
+		return "", &usererr.InputError{Field: "key", Err: err}
 	}
 	signed, err := b.EncodeWith(v.notes)
 	if err == nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/configdiff"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
@@ -261,7 +262,7 @@ func showChange(ctx context.Context, a *base.App, e *envelope.Envelope, known *s
 	}{Digest: e.Digest().String(), Type: e.PayloadType, Difference: []string{}, Nodes: []string{},
 		Parties: []shownParty{}, Text: text, Summary: drafting.Brief(ctx, e, known, notes...)}
 	var b strings.Builder
-	if m, err := drafting.ConfigurationOf(e); err != nil {
+	if m, err := configdiff.ConfigurationOf(e); err != nil {
 		return err
 	} else if m != nil && known != nil {
 		before := known.Config.Message

@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/configdiff"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/health"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -41,7 +42,7 @@ func warnOfGapLimit(a *base.App, limit uint32) {
 
 // warnOfLossIn calls warnOfLoss for a signer who is connected to the ledger.
 func warnOfLossIn(ctx context.Context, a *base.App, t *base.Target, e *envelope.Envelope, known *signers.Basis) {
-	next, err := drafting.ConfigurationOf(e)
+	next, err := configdiff.ConfigurationOf(e)
 	if err != nil || next == nil || known == nil || known.Certified == nil {
 		return // not a configuration, or the endorsers are not known locally
 	}

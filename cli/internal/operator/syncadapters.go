@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/foldersync"
 	"github.com/lacre-metrology/lacre/cli/internal/office"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
@@ -176,6 +177,10 @@ func (d printedDisplay) ChangeWithEffects(ctx context.Context, change *envelope.
 	warnOfLossIn(ctx, d.app, d.target, change, certified)
 	showErr := d.Change(ctx, change, certified)
 	return errors.Join(ledgerErr, showErr)
+}
+
+func (d printedDisplay) NodeStatement(ctx context.Context, draft *envelope.Envelope) {
+	d.app.Say("%s", strings.TrimSpace(drafting.Brief(ctx, draft, nil)))
 }
 
 func (d printedDisplay) Losses(ctx context.Context, inForce *state.Config, next *recordv1.NetworkConfig) {
