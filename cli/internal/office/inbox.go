@@ -7,20 +7,18 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/review/dropfolder"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -28,107 +26,27 @@ import (
 
 // Anyone may have written to the inbox. Its files are untrusted bytes, and their names mean nothing: statements are
 // grouped by digest, and keys are not named after files as in "lacre statement pending".
-const (
-	maxInboxFiles = 1000
-	maxInboxBytes = 2 * batch.MaxFileBytes // of all files together
-	// doneFolder, inside the inbox, receives the files that were submitted or put aside.
-	doneFolder = "done"
-)
+const maxInboxBytes = 2 * batch.MaxFileBytes // of all files together
 
 // A skipped file is in the inbox but was not read as a statement. The field Why is the translation key of the reason.
 type skipped struct{ Name, Why string }
 
-var (
-	// savedName matches the names that Office.save chooses.
-	savedName = regexp.MustCompile(`^20\d\d[01]\d[0-3]\d-[0-2]\d[0-5]\d[0-5]\d-[a-z2-7]{8}\.(json|dsse)$`)
-	numeral   = regexp.MustCompile(`\pN`)
-)
-
-// ShortName returns a file's name for display. Unless the name has the form that an office chooses, its digits are
-// hidden and it is truncated, so that the names of a forger's files cannot spell out a fingerprint.
-func ShortName(name string) string {
-	const most = 36
-	if savedName.MatchString(name) {
-		return name
-	}
-	name = numeral.ReplaceAllString(name, "#")
-	if runes := []rune(name); len(runes) > most {
-		return string(runes[:most]) + "…"
-	}
-	return name
-}
-
-// ReadFolder calls visit for each entry of an untrusted folder, with its content or the translation key of the reason
-// why it was not read.
-func ReadFolder(path string, fileBytes, totalBytes int64, visit func(name string, content []byte, why string)) error {
-	root, err := os.OpenRoot(path)
-	if err != nil {
-		return err
-	}
-	defer root.Close() //nolint:errcheck // it was only read.
-	dir, err := root.Open(".")
-	if err != nil {
-		return err
-	}
-	defer dir.Close() //nolint:errcheck // as above.
-	names, err := dir.Readdirnames(maxInboxFiles + 1)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return err
-	}
-	if len(names) > maxInboxFiles {
-		return fmt.Errorf("%s has more than %d files: move some away", path, maxInboxFiles)
-	}
-	slices.Sort(names)
-	for _, name := range names { // hidden files include those that are being written
-		if name != doneFolder && name != reportsFolder && !strings.HasPrefix(name, ".") {
-			content, why := readRegular(root, name, min(totalBytes, fileBytes))
-			totalBytes -= int64(len(content))
-			visit(name, content, why)
-		}
-	}
-	return nil
-}
-
 // readInbox returns the files that contain statements for this network, and the files that it skipped.
 func (o *Office) readInbox() (found []batch.Found, others []skipped, err error) {
-	err = ReadFolder(o.Inbox, batch.MaxFileBytes, maxInboxBytes, func(name string, content []byte, why string) {
+	visit := func(name string, content []byte, skip dropfolder.Skip) {
 		f := batch.Found{Path: name}
-		if why == "" {
+		why := "skipped." + string(skip)
+		if skip == "" {
 			f.Batch, f.Notes, why = parseStatements(content, o.Desk.NetworkID)
 		}
 		if why != "" {
-			others = append(others, skipped{ShortName(name), why})
+			others = append(others, skipped{dropfolder.ShortName(name), why})
 			return
 		}
 		found = append(found, f)
-	})
+	}
+	err = dropfolder.Read(o.Inbox, batch.MaxFileBytes, maxInboxBytes, visit)
 	return found, others, err
-}
-
-// readRegular reads a regular file, or returns the translation key of the reason why it cannot. It does not read
-// through a link or wait for a pipe, even if one of these replaces the file during the call.
-func readRegular(root *os.Root, name string, limitBytes int64) (content []byte, why string) {
-	before, err := root.Lstat(name)
-	switch {
-	case err != nil:
-		return nil, "skipped.unreadable"
-	case !before.Mode().IsRegular():
-		return nil, "skipped.special"
-	case before.Size() > limitBytes:
-		return nil, "skipped.large"
-	}
-	file, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
-	if err != nil {
-		return nil, "skipped.unreadable"
-	}
-	defer file.Close() //nolint:errcheck // it was only read.
-	if opened, err := file.Stat(); err != nil || !opened.Mode().IsRegular() || !os.SameFile(before, opened) {
-		return nil, "skipped.special"
-	}
-	if content, err = io.ReadAll(io.LimitReader(file, before.Size())); err != nil {
-		return nil, "skipped.unreadable"
-	}
-	return content, ""
 }
 
 // parseStatements parses a file of statements for a network, or returns the translation key of the reason to skip it.
@@ -219,7 +137,7 @@ func (o *Office) showInbox(r *request) error {
 	}
 	byDigest := make(map[string]batch.Batch)
 	for i, f := range found {
-		found[i].Path = ShortName(f.Path) // errors quote the names too
+		found[i].Path = dropfolder.ShortName(f.Path) // errors quote the names too
 		byDigest[f.Batch.Digest().String()] = f.Batch
 	}
 	pending, err := r.desk.Pending(r.Context(), &batch.Folder{Files: found, Holders: o.KeyNames})
@@ -258,7 +176,7 @@ func (o *Office) openInbox(r *request) error {
 			return err
 		}
 		if err != nil {
-			r.Note(fmt.Sprintf("warning: the signatures in %s were left out: %v", ShortName(f.Path), err))
+			r.Note(fmt.Sprintf("warning: the signatures in %s were left out: %v", dropfolder.ShortName(f.Path), err))
 		} else if merged, err = batch.Merge(merged, f.Batch); err != nil {
 			return err
 		}
@@ -272,8 +190,8 @@ func (o *Office) openInbox(r *request) error {
 
 // save adds a file to the inbox. It replaces nothing, and the name reveals nothing about the statements.
 func (o *Office) save(content []byte, extension string) error {
-	name := time.Now().UTC().Format("20060102-150405-") + strings.ToLower(rand.Text()[:8]) + extension
-	return durable.CreateFile(filepath.Join(o.Inbox, name), content, 0o644) // the folder decides who may read
+	path := filepath.Join(o.Inbox, dropfolder.NewName(extension))
+	return durable.CreateFile(path, content, 0o644) // the folder decides who may read
 }
 
 // putAside moves the files with these statements to the folder of finished ones.
@@ -287,7 +205,7 @@ func (o *Office) putAside(statements digest.Digest) error {
 		return err
 	}
 	defer root.Close() //nolint:errcheck // it has nothing to flush.
-	if err := makeFolder(root, doneFolder); err != nil {
+	if err := makeFolder(root, dropfolder.Done); err != nil {
 		return err
 	}
 	for _, f := range found {
@@ -297,11 +215,12 @@ func (o *Office) putAside(statements digest.Digest) error {
 		// The random prefix avoids replacing an earlier file. A long name loses its beginning to make room for it.
 		const maxNameBytes = 200
 		name := strings.ToLower(rand.Text()[:8]) + "-" + strings.ToValidUTF8(f.Path[max(len(f.Path)-maxNameBytes, 0):], "")
-		if failed := root.Rename(f.Path, filepath.Join(doneFolder, name)); failed != nil {
+		if failed := root.Rename(f.Path, filepath.Join(dropfolder.Done, name)); failed != nil {
 			if link, ok := errors.AsType[*os.LinkError](failed); ok {
 				failed = link.Err // without the full name
 			}
-			err = errors.Join(err, fmt.Errorf("cannot move %s to the folder %q: %w", ShortName(f.Path), doneFolder, failed))
+			err = errors.Join(err, fmt.Errorf("cannot move %s to the folder %q: %w", dropfolder.ShortName(f.Path),
+				dropfolder.Done, failed))
 		}
 	}
 	return err

@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/attestation"
+	"github.com/lacre-metrology/lacre/internal/review/dropfolder"
 	"github.com/lacre-metrology/lacre/meter/enrolment"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -27,8 +28,6 @@ import (
 )
 
 const (
-	// reportsFolder, inside the inbox, contains each report under its digest.
-	reportsFolder = "reports"
 	// maxReportBytes bounds the files that are read for the reports of one review.
 	maxReportBytes = 2 * maxRequestBytes
 )
@@ -53,7 +52,7 @@ type Report struct {
 // subfolder of reports.
 func Reports(folder string, b batch.Batch, uploads ...[]byte) (all []Report) {
 	found, left := make(map[digest.Digest][]byte), int64(maxReportBytes)
-	take := func(_ string, content []byte, _ string) {
+	take := func(_ string, content []byte, _ dropfolder.Skip) {
 		if canonical := enrolling.Canonical(content); canonical != nil {
 			found[digest.Plain(canonical)] = canonical
 		}
@@ -63,16 +62,16 @@ func Reports(folder string, b batch.Batch, uploads ...[]byte) (all []Report) {
 		take("", upload, "")
 	}
 	//nolint:errcheck // a report that cannot be read is reported as missing.
-	beside := sync.OnceFunc(func() { ReadFolder(folder, maxRequestBytes, maxRequestBytes, take) })
+	beside := sync.OnceFunc(func() { dropfolder.Read(folder, maxRequestBytes, maxRequestBytes, take) })
 	root, unreadable := os.OpenRoot(folder)
 	if unreadable == nil {
 		defer root.Close() //nolint:errcheck // it was only read.
 	}
 	find := func(r Report, suspends bool) Report {
-		why := "skipped.unreadable"
+		why := dropfolder.Unreadable
 		if found[r.Digest] == nil && unreadable == nil {
 			var content []byte
-			content, why = readRegular(root, path.Join(reportsFolder, r.Digest.String()), left)
+			content, why = dropfolder.ReadFile(root, path.Join(dropfolder.Reports, r.Digest.String()), left)
 			left -= int64(len(content))
 			take("", content, "")
 			if found[r.Digest] == nil {
@@ -110,11 +109,11 @@ func Reports(folder string, b batch.Batch, uploads ...[]byte) (all []Report) {
 }
 
 // whyMissing returns the warning for a report that was not found. why is the result of reading its stored file.
-func (r *Report) whyMissing(why string) string {
+func (r *Report) whyMissing(why dropfolder.Skip) string {
 	switch {
 	case why == "":
 		return "the report was altered: the stored file has another digest"
-	case why == "skipped.large":
+	case why == dropfolder.Large:
 		return "the report is too large to check"
 	case r.terms != nil:
 		return drafting.ReportNotAvailable
@@ -166,11 +165,11 @@ func (o *Office) keepReport(content []byte) error {
 	}
 	defer root.Close() //nolint:errcheck // it has nothing to flush.
 	hidden := "." + rand.Text()
-	if err := errors.Join(makeFolder(root, reportsFolder),
+	if err := errors.Join(makeFolder(root, dropfolder.Reports),
 		durable.CreateFile(filepath.Join(o.Inbox, hidden), content, 0o644)); err != nil {
 		return err
 	}
-	return root.Rename(hidden, path.Join(reportsFolder, digest.Plain(content).String()))
+	return root.Rename(hidden, path.Join(dropfolder.Reports, digest.Plain(content).String()))
 }
 
 // sendReport sends a report that a review's statements name. Anyone may have written it, so it is only a download.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/review/dropfolder"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
@@ -33,7 +34,7 @@ func TestEverySignerSeesTheReport(t *testing.T) {
 	author, signer := start(t, inbox), start(t, inbox)
 	author.do(recorded, author.registration("reported").path, "action=sign", "key=0")
 	report, now := comparisonReport("inconclusive", "reported"), time.Now().UTC()
-	stored := filepath.Join(inbox, reportsFolder, digest.Plain([]byte(report)).String())
+	stored := filepath.Join(inbox, dropfolder.Reports, digest.Plain([]byte(report)).String())
 	draft := author.do("the comparison was inconclusive", "form/verified", "meter=reported", "certificate=C/reported-2",
 		"from="+now.AddDate(0, 1, 0).Format(time.DateOnly), "until="+now.AddDate(1, 0, 0).Format(time.DateOnly),
 		"report@r.html="+report)

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/internal/review/dropfolder"
 	"github.com/lacre-metrology/lacre/internal/testshort"
 	"github.com/lacre-metrology/lacre/internal/testtier"
 	"github.com/lacre-metrology/lacre/operate/batch"
@@ -260,7 +261,7 @@ func TestFinishedFilesMoveToASharedFolder(t *testing.T) {
 	check(t, os.Chmod(e.Inbox, 0o777))
 	file, _ := e.saved(e.registration("aside"))
 	check(t, os.Rename(file, filepath.Join(e.Inbox, strings.Repeat("7", 250)+".json")))
-	review, done := e.firstInInbox(), filepath.Join(e.Inbox, doneFolder)
+	review, done := e.firstInInbox(), filepath.Join(e.Inbox, dropfolder.Done)
 
 	check(t, os.WriteFile(done, nil, 0o600))
 	if page := e.do("cannot move", review.path, "action=aside", "key=0"); strings.Contains(page.body, "7777777777") {

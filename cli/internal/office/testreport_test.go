@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/starter"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/review/dropfolder"
 	"github.com/lacre-metrology/lacre/internal/testneed"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
@@ -59,7 +60,7 @@ func TestEverySignerIsAskedAboutABadTestReport(t *testing.T) {
 		signer.do(c.english, review.path, sign...)
 
 		// The report arrives after the signer has opened the review.
-		stored := filepath.Join(inbox, reportsFolder, digest.Plain([]byte(c.report)).String())
+		stored := filepath.Join(inbox, dropfolder.Reports, digest.Plain([]byte(c.report)).String())
 		check(t, os.Remove(stored))
 		early := signer.do("report not available", signer.firstInInbox().path)
 		check(t, os.WriteFile(stored, []byte(c.report), 0o600))

@@ -14,13 +14,13 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/foldersync"
-	"github.com/lacre-metrology/lacre/cli/internal/office"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/state"
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/review/dropfolder"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/netdir"
@@ -53,8 +53,8 @@ type diskFolder struct {
 func (f diskFolder) Path() string { return f.path }
 
 func (f diskFolder) Read(maxFileBytes, maxTotalBytes int64, visit func(string, []byte, bool)) error {
-	return office.ReadFolder(f.path, maxFileBytes, maxTotalBytes, func(name string, content []byte, whyUnread string) {
-		visit(office.ShortName(name), content, whyUnread == "")
+	return dropfolder.Read(f.path, maxFileBytes, maxTotalBytes, func(name string, content []byte, why dropfolder.Skip) {
+		visit(dropfolder.ShortName(name), content, why == "")
 	})
 }
 
