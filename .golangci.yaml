@@ -53,13 +53,13 @@ linters:
           msg: pure code reads no clock
         - pattern: ^rand\.\w+$
           pkg: ^crypto/rand$
-          msg: tests take keys from internal/testrand and seeds from core/testseed
+          msg: tests take keys from internal/testing/testrand and seeds from core/testseed
         - pattern: ^rand\.((Ui|I)nt\w*|\w*Float\d+|N|Perm|Read|Shuffle)$
           pkg: ^math/rand(/v2)?$
-          msg: tests take keys from internal/testrand and seeds from core/testseed
+          msg: tests take keys from internal/testing/testrand and seeds from core/testseed
         - pattern: ^\w+\.GenerateKey$
           pkg: ^crypto/
-          msg: tests take keys from internal/testrand and seeds from core/testseed
+          msg: tests take keys from internal/testing/testrand and seeds from core/testseed
     gocritic:
       enabled-tags: [diagnostic, performance]
       disabled-checks:
@@ -126,10 +126,10 @@ linters:
       # Only tests and their helper packages need seeds. Examples show what a user would write.
       - path-except: (_test|test/[^/]+)\.go$
         linters: [forbidigo]
-        text: internal/testrand
+        text: internal/testing/testrand
       - path: (^|/)example_test\.go$|ordering/bft/gate_test\.go$
         linters: [forbidigo]
-        text: internal/testrand
+        text: internal/testing/testrand
 
 formatters:
   enable:

@@ -39,7 +39,7 @@ SLOWEST += ./testbed/attack ./testbed/devnet
 AT_ONCE := $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 COMMON_TESTFLAGS := -vet=off -p $(AT_ONCE) -parallel $(AT_ONCE)
 GO_TEST := go test $(COMMON_TESTFLAGS)
-RUN_TIER := go run ./internal/testtier/run
+RUN_TIER := go run ./internal/testing/testtier/run
 TIER_FLAGS = $(COMMON_TESTFLAGS) -timeout 30m $(TESTFLAGS)
 # Most quick tests have small heaps, which the default setting collects almost continuously.
 QUICK_FLAGS = -exec 'env GOGC=400' $(TIER_FLAGS)
@@ -51,7 +51,7 @@ IN_MEMORY := $(if $(TMPDIR),,$(shell findmnt -nbo AVAIL,OPTIONS /dev/shm 2>/dev/
 
 # NAME_MISSING precedes a command that runs tests. It finds the optional programs that are missing, and names them when
 # the shell exits, even after a failure.
-PROBE := internal/testneed/packages.sh
+PROBE := internal/testing/testneed/packages.sh
 NAME_MISSING := export LACRE_MISSING="$$($(PROBE) missing $$($(PROBE) list test))"; \
 	name_missing() { \
 		if [ "$$(go env GOVERSION)" != $(PINNED_GO) ] && [ -z "$${REQUIRE_PROGRAMS:-}" ]; then \

@@ -13,9 +13,9 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
-	"github.com/lacre-metrology/lacre/internal/failover"
-	"github.com/lacre-metrology/lacre/internal/patient"
-	"github.com/lacre-metrology/lacre/internal/sleep"
+	"github.com/lacre-metrology/lacre/internal/connect/calltimeout"
+	"github.com/lacre-metrology/lacre/internal/reading/failover"
+	"github.com/lacre-metrology/lacre/internal/system/sleep"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
 )
 
@@ -174,7 +174,7 @@ func unavailable(err error) bool {
 
 // silent reports whether err means that a node did not respond. Package follower sets its own deadline for proofs.
 func silent(err error) bool {
-	return patient.Unreached(err) || errors.Is(err, context.DeadlineExceeded)
+	return calltimeout.Unreached(err) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // behind returns the error for a replica that lacks something that the client has verified elsewhere.
@@ -183,7 +183,7 @@ func behind(format string, args ...any) error {
 }
 
 func (n *node) named(err error) error {
-	if errors.As(err, new(*patient.UnreachedError)) {
+	if errors.As(err, new(*calltimeout.UnreachedError)) {
 		return err // it has the address
 	}
 	return fmt.Errorf("%s: %w", n.address, err)

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/reason"
-	"github.com/lacre-metrology/lacre/internal/patient"
-	"github.com/lacre-metrology/lacre/internal/sleep"
+	"github.com/lacre-metrology/lacre/internal/connect/calltimeout"
+	"github.com/lacre-metrology/lacre/internal/system/sleep"
 )
 
-var errUnreached = &patient.UnreachedError{Address: "node", Silent: true}
+var errUnreached = &calltimeout.UnreachedError{Address: "node", Silent: true}
 
 // asking runs a test in simulated time. The client has four unconnected replicas with the addresses "0" to "3".
 func asking(t *testing.T, test func(*testing.T, *Client)) {

@@ -18,10 +18,10 @@ import (
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/trust"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/bookfile"
-	"github.com/lacre-metrology/lacre/internal/failover"
-	"github.com/lacre-metrology/lacre/internal/patient"
-	"github.com/lacre-metrology/lacre/internal/roster"
+	"github.com/lacre-metrology/lacre/internal/connect/bookfile"
+	"github.com/lacre-metrology/lacre/internal/connect/calltimeout"
+	"github.com/lacre-metrology/lacre/internal/connect/roster"
+	"github.com/lacre-metrology/lacre/internal/reading/failover"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/rpcclient"
 	"github.com/lacre-metrology/lacre/platform/trustfile"
@@ -223,7 +223,7 @@ func (c *Client) dial(ctx context.Context, address string, server identity.Check
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { _ = connection.Close() }) // Close fails only if it is called twice
-	return &node{ClientConnInterface: patient.Wrap(connection, address, c.config.Timeout), address: address}, nil
+	return &node{ClientConnInterface: calltimeout.Wrap(connection, address, c.config.Timeout), address: address}, nil
 }
 
 // recentRoster returns the current TLS keys of the configured nodes, or nil if no replica proves them.

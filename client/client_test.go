@@ -18,7 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
-	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
 )
 
 var commandLineFlag = regexp.MustCompile(`(^|\W)--[a-z]`)
@@ -38,7 +38,7 @@ func TestClientLinksNoNode(t *testing.T) {
 	testshort.StartsProcesses(t)
 	t.Parallel()
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", ".").Output()
-	if err != nil || !bytes.Contains(out, []byte("lacre/internal/blocks\n")) {
+	if err != nil || !bytes.Contains(out, []byte("lacre/internal/reading/blocks\n")) {
 		t.Fatalf("go list: %v\n%s", err, out)
 	}
 	forbidden := regexp.MustCompile(`.*(lacre/(services|sandbox|testbed|cli/)|raft|minio|bbolt|wazero|cobra).*`)

@@ -11,7 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
-	"github.com/lacre-metrology/lacre/internal/modulefetch"
+	"github.com/lacre-metrology/lacre/internal/reading/modulefetch"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/sample"
-	"github.com/lacre-metrology/lacre/internal/wav"
+	"github.com/lacre-metrology/lacre/internal/formats/wav"
 	"github.com/lacre-metrology/lacre/platform/tabular"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )

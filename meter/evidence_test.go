@@ -21,7 +21,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/sample"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
-	"github.com/lacre-metrology/lacre/internal/testwait"
+	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 )
 
 // vault keeps what it is sent; or it answers with the errors that it was given, in order.

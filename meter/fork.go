@@ -18,8 +18,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
-	"github.com/lacre-metrology/lacre/internal/recoveries"
-	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/reading/recoveries"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 )
 
 // droppedName is the name that an operator gives to networkName, to confirm that a recovery dropped configurations in

@@ -21,7 +21,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/signature"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
-	"github.com/lacre-metrology/lacre/internal/testrand"
+	"github.com/lacre-metrology/lacre/internal/testing/testrand"
 	"github.com/lacre-metrology/lacre/platform/loopback"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
 )

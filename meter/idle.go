@@ -12,7 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
-	"github.com/lacre-metrology/lacre/internal/sleep"
+	"github.com/lacre-metrology/lacre/internal/system/sleep"
 )
 
 // idler lets a meter that records nothing stop polling for heads, as long as its gateway announces changes

@@ -12,7 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/core/signature"
-	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
 	"github.com/lacre-metrology/lacre/meter/internal/outbox"
 )
 

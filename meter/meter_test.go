@@ -30,7 +30,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/vector"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/testrand"
+	"github.com/lacre-metrology/lacre/internal/testing/testrand"
 )
 
 // hasty is ordinary timing with short delays: what is retried is retried at once.

@@ -16,7 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/wire"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/testrand"
+	"github.com/lacre-metrology/lacre/internal/testing/testrand"
 )
 
 // notary is a ledger as far as a meter can see one: a log, and 3 of 4 replicas

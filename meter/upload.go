@@ -14,7 +14,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
-	"github.com/lacre-metrology/lacre/internal/sleep"
+	"github.com/lacre-metrology/lacre/internal/system/sleep"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"math"
 
 	"github.com/lacre-metrology/lacre/core/sample"
-	"github.com/lacre-metrology/lacre/internal/wav"
+	"github.com/lacre-metrology/lacre/internal/formats/wav"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 

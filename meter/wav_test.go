@@ -7,7 +7,7 @@ import (
 	"testing/iotest"
 
 	"github.com/lacre-metrology/lacre/core/sample"
-	"github.com/lacre-metrology/lacre/internal/wav/wavtest"
+	"github.com/lacre-metrology/lacre/internal/formats/wav/wavtest"
 	"github.com/lacre-metrology/lacre/meter"
 )
 

@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/runhooks"
-	"github.com/lacre-metrology/lacre/internal/sleep"
+	"github.com/lacre-metrology/lacre/internal/node/runhooks"
+	"github.com/lacre-metrology/lacre/internal/system/sleep"
 	w "github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )
 

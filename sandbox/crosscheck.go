@@ -3,7 +3,7 @@ package sandbox
 import (
 	"context"
 
-	"github.com/lacre-metrology/lacre/internal/runhooks"
+	"github.com/lacre-metrology/lacre/internal/node/runhooks"
 )
 
 // crossCheck repeats a compiled call on the interpreter if the mode and the budget allow it, and returns the call's

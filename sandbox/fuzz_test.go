@@ -5,8 +5,8 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/internal/testshort"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
 	w "github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )

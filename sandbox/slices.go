@@ -8,7 +8,7 @@ import (
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
 
-	"github.com/lacre-metrology/lacre/internal/runhooks"
+	"github.com/lacre-metrology/lacre/internal/node/runhooks"
 	"github.com/lacre-metrology/lacre/sandbox/internal/metering"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
 
-	"github.com/lacre-metrology/lacre/internal/runhooks"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/node/runhooks"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 	"github.com/lacre-metrology/lacre/sandbox/fuel"
 	"github.com/lacre-metrology/lacre/sandbox/internal/metering"
 	"github.com/lacre-metrology/lacre/sandbox/profile"

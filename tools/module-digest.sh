@@ -5,7 +5,7 @@
 # script reports that it compared nothing.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-routines=cli/internal/lower/routines
+routines=internal/toolchain/lower/routines
 if ! command -v clang-19 >/dev/null || ! command -v wasm-ld-19 >/dev/null; then
   if [ -n "${REQUIRE_CLANG:-}" ]; then
     echo "clang-19 and lld-19 are required here, and missing" >&2

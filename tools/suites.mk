@@ -240,7 +240,8 @@ exports: ## compare the bills of EXPORTS (default: 100,000) generated utilities'
 
 .PHONY: floats
 floats: ## compare each routine that replaces floating point with Go's arithmetic, on VALUES (default: 100 million) random operands
-	$(GO_TEST) -v -count=1 -timeout 4h ./cli/internal/lower/routines -run TestRandomOperands -values $(or $(VALUES),100000000)
+	$(GO_TEST) -v -count=1 -timeout 4h ./internal/toolchain/lower/routines -run TestRandomOperands \
+		-values $(or $(VALUES),100000000)
 
 MUTATED := core/receipt/*.go core/state/*.go audit/internal/billing/*.go audit/internal/renewal/*.go
 MUTATED += audit/receiptcheck/renewal.go

@@ -58,4 +58,4 @@ jobs:
       - name: Build lacre and the meter SDK
         run: go build ./cli/cmd/lacre ./meter/... ./examples/meter-go
       - name: Test the operations that differ on Windows
-        run: go test ./internal/portable
+        run: go test ./internal/system/portable

@@ -15,8 +15,8 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
-	"github.com/lacre-metrology/lacre/internal/testshort"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 // module runs the module on wazero's compiler, the shortest way: the sandbox has its own, with fuel and a validator.

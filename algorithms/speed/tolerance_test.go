@@ -9,7 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/campaign"
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 // lost counts the accepted passes, and those whose uncertainty exceeds the permissible error of each example table.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/internal/table"
+	"github.com/lacre-metrology/lacre/internal/text/table"
 )
 
 // Row is one line of an account.

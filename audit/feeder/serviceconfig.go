@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/timestamp"
-	"github.com/lacre-metrology/lacre/internal/tsaconfig"
+	"github.com/lacre-metrology/lacre/internal/settings/tsaconfig"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/follower"

@@ -6,7 +6,7 @@ import (
 	"runtime"
 
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 )
 
 // job is a block that is being decoded.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/trust"
-	"github.com/lacre-metrology/lacre/internal/blocks/blockstest"
+	"github.com/lacre-metrology/lacre/internal/reading/blocks/blockstest"
 )
 
 func TestB6_DaysFromRetiredKeysAreNotConfirmed(t *testing.T) {

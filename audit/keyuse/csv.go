@@ -5,7 +5,7 @@ import (
 	"io"
 	"strconv"
 
-	"github.com/lacre-metrology/lacre/internal/table"
+	"github.com/lacre-metrology/lacre/internal/text/table"
 )
 
 // CSV returns a function that writes uses as CSV with a header row (RFC 4180, but with LF line endings). The caller

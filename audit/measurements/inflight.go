@@ -7,7 +7,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/internal/sleep"
+	"github.com/lacre-metrology/lacre/internal/system/sleep"
 )
 
 // Start is the moment at which reading began. A counter that reaches the ledger later counts as in flight, not

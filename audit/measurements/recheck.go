@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 )
 
 // Stale names rows that a file shows as usable although later statements object to them, or although they are

@@ -10,8 +10,8 @@ import (
 	"github.com/lacre-metrology/lacre/audit/daily"
 	"github.com/lacre-metrology/lacre/audit/silence"
 	"github.com/lacre-metrology/lacre/core/state"
-	"github.com/lacre-metrology/lacre/internal/failover"
-	"github.com/lacre-metrology/lacre/internal/plural"
+	"github.com/lacre-metrology/lacre/internal/reading/failover"
+	"github.com/lacre-metrology/lacre/internal/text/plural"
 )
 
 // asOf returns the time of the latest certified checkpoint of the replayed tree, up to which a quorum attests that

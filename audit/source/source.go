@@ -14,7 +14,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 

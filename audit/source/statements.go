@@ -5,7 +5,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/history"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/internal/blocks"
+	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 )
 
 // Statements streams the administrative view of a running replica, up to the height that is certified

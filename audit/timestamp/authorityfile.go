@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/certfile"
+	"github.com/lacre-metrology/lacre/internal/settings/certfile"
 )
 
 // authorityFile is the content of a file of trusted authorities. A limit is the date of a line "until YYYY-MM-DD",

@@ -12,9 +12,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/internal/devtsa"
-	"github.com/lacre-metrology/lacre/internal/rfc3161"
-	"github.com/lacre-metrology/lacre/internal/testrand"
+	"github.com/lacre-metrology/lacre/internal/formats/rfc3161"
+	"github.com/lacre-metrology/lacre/internal/testing/devtsa"
+	"github.com/lacre-metrology/lacre/internal/testing/testrand"
 )
 
 const passedLimit = "until 2001-01-01\n"

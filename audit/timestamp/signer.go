@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/rfc3161"
+	"github.com/lacre-metrology/lacre/internal/formats/rfc3161"
 )
 
 // verifySigner returns the certificate that signed a token. It checks the signature, and that the certificate is fit

@@ -23,7 +23,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/internal/renewal"
-	"github.com/lacre-metrology/lacre/internal/rfc3161"
+	"github.com/lacre-metrology/lacre/internal/formats/rfc3161"
 )
 
 // maxNesting bounds the depth of the ASN.1 values in a response.

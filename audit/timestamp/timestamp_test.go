@@ -21,11 +21,11 @@ import (
 
 	"github.com/smallstep/pkcs7"
 
-	"github.com/lacre-metrology/lacre/internal/devtsa"
-	"github.com/lacre-metrology/lacre/internal/rfc3161"
-	"github.com/lacre-metrology/lacre/internal/testneed"
-	"github.com/lacre-metrology/lacre/internal/testrand"
-	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/formats/rfc3161"
+	"github.com/lacre-metrology/lacre/internal/testing/devtsa"
+	"github.com/lacre-metrology/lacre/internal/testing/testneed"
+	"github.com/lacre-metrology/lacre/internal/testing/testrand"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
 )
 
 var data = []byte("a statement")

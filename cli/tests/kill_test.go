@@ -12,7 +12,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/lacre-metrology/lacre/core/testseed"
-	"github.com/lacre-metrology/lacre/internal/testwait"
+	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 )
 
 // kills returns the script command of that name; see the package's comment. It fails unless a kill ends some run.

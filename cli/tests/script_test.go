@@ -56,9 +56,9 @@ import (
 	_ "github.com/lacre-metrology/lacre/cli/tests/scale" // the one line that an instrument needs beside its folder
 	"github.com/lacre-metrology/lacre/core/digest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/testshort"
-	"github.com/lacre-metrology/lacre/internal/testtier"
-	"github.com/lacre-metrology/lacre/internal/testwait"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 	"github.com/lacre-metrology/lacre/platform/daemon"
 	"github.com/lacre-metrology/lacre/services/ledger"
 	"github.com/lacre-metrology/lacre/testbed/devnet"

@@ -3,8 +3,8 @@ package tests
 import (
 	"testing"
 
-	"github.com/lacre-metrology/lacre/internal/testneed"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testneed"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 func TestANewModuleFollowsItsREADME(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/lacre-metrology/lacre/internal/swtpmtest"
+	"github.com/lacre-metrology/lacre/internal/testing/swtpmtest"
 )
 
 // subtestKey is the key of a script's own testing.TB. A missing program must skip that subtest, not all scripts.

@@ -11,7 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/tlog"
-	"github.com/lacre-metrology/lacre/internal/testrand"
+	"github.com/lacre-metrology/lacre/internal/testing/testrand"
 	"golang.org/x/mod/sumdb/note"
 )
 

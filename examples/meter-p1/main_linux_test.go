@@ -14,9 +14,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/lacre-metrology/lacre/internal/testshort"
-	"github.com/lacre-metrology/lacre/internal/testtier"
-	"github.com/lacre-metrology/lacre/internal/testwait"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 )
 
 // A process is a program that the test started.

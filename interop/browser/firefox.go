@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/internal/supervisor"
+	"github.com/lacre-metrology/lacre/internal/system/supervisor"
 )
 
 // reporter is a script that posts the page's first error, or else the text of its main element once the selector

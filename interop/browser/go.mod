@@ -1,5 +1,5 @@
 // Tests of the web site in a real browser. The module is outside go.work, so that its dependencies stay out of the
-// product. The tests start the programs with internal/supervisor, build a module with sandbox/wasmtest, and read
+// product. The tests start the programs with internal/system/supervisor, build a module with sandbox/wasmtest, and read
 // the pages as a visitor would. Run them with `make browser`.
 module github.com/lacre-metrology/lacre/interop/browser
 

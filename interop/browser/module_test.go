@@ -167,7 +167,7 @@ func (s stage) awaitForbidden(address string) {
 	s.Fatal("the site still serves the withheld module")
 }
 
-// An algorithm is a manufacturer's code in floating point, in cli/internal/lower/testdata.
+// An algorithm is a manufacturer's code in floating point, in cli/internal/starter/testdata.
 type algorithm struct {
 	folder, source, module string
 	capacity               int // samples in each channel; a small one shortens the type test
@@ -183,7 +183,7 @@ func (s stage) buildAlgorithm(a algorithm) string {
 	const build = `"$LACRE" module new "$1" && cd "$1" && cp "$SOURCES/$1"/* . && sh build.sh entry.c "$2"`
 	program, err := filepath.Abs(filepath.Join(browser.Bin, "lacre"))
 	s.must(err)
-	sources, err := filepath.Abs("../../cli/internal/lower/testdata")
+	sources, err := filepath.Abs("../../cli/internal/starter/testdata")
 	s.must(err)
 
 	shell := exec.CommandContext(s.Context(), "sh", "-c", build, "sh", a.folder, a.source)

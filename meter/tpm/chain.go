@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-tpm/tpm2"
 
-	"github.com/lacre-metrology/lacre/internal/chipcert"
+	"github.com/lacre-metrology/lacre/internal/formats/chipcert"
 	"github.com/lacre-metrology/lacre/meter/enrolment"
 )
 

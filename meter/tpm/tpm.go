@@ -28,7 +28,7 @@ import (
 
 	"github.com/google/go-tpm/tpm2"
 
-	"github.com/lacre-metrology/lacre/internal/portable"
+	"github.com/lacre-metrology/lacre/internal/system/portable"
 	"github.com/lacre-metrology/lacre/meter/internal/tpmfile"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/internal/fieldtree"
-	"github.com/lacre-metrology/lacre/internal/plural"
-	"github.com/lacre-metrology/lacre/internal/table"
+	"github.com/lacre-metrology/lacre/internal/formats/fieldtree"
+	"github.com/lacre-metrology/lacre/internal/text/plural"
+	"github.com/lacre-metrology/lacre/internal/text/table"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/approval"
-	"github.com/lacre-metrology/lacre/internal/ranges"
+	"github.com/lacre-metrology/lacre/internal/review/ranges"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/roster"
+	"github.com/lacre-metrology/lacre/internal/connect/roster"
 )
 
 // Unkept returns the ids of an organisation's currently registered nodes that the next configuration does not keep.

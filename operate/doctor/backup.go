@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/lastbackup"
+	"github.com/lacre-metrology/lacre/internal/settings/lastbackup"
 )
 
 // maxBackupAge is the limit of the alert LacreBackupIsOld.

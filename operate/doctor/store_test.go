@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/lastbackup"
+	"github.com/lacre-metrology/lacre/internal/settings/lastbackup"
 	"github.com/lacre-metrology/lacre/operate/doctor"
 )
 

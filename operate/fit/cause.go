@@ -7,7 +7,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/internal/ranges"
+	"github.com/lacre-metrology/lacre/internal/review/ranges"
 )
 
 // Shape is the size and sample rate of a recording.

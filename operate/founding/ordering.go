@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/lacre-metrology/lacre/core/notation"
-	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 )
 
 // leastForBFT is 3F+1 for F = 1. Fewer replicas cannot tolerate a Byzantine one.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/safepath/safepathtest"
+	"github.com/lacre-metrology/lacre/internal/system/safepath/safepathtest"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 

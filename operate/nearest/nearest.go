@@ -3,7 +3,7 @@
 // Deprecated: the package only forwards to a private one, and remains for programs that already import it.
 package nearest
 
-import "github.com/lacre-metrology/lacre/internal/nearest"
+import "github.com/lacre-metrology/lacre/internal/text/nearest"
 
 // Name returns the name closest to a misspelt one, ignoring case and surrounding white space. It returns "" if every
 // name differs in more than a third of the letters.

@@ -10,7 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/signature"
-	"github.com/lacre-metrology/lacre/internal/dsse"
+	"github.com/lacre-metrology/lacre/internal/formats/dsse"
 )
 
 // ReadAny reads a file of a signed statement, as ParseAny does.

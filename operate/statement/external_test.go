@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
 )
 
 func TestCancellationAbandonsASignerThatOutlivesItsShell(t *testing.T) {

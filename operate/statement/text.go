@@ -6,7 +6,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
-	"github.com/lacre-metrology/lacre/internal/fieldtree"
+	"github.com/lacre-metrology/lacre/internal/formats/fieldtree"
 )
 
 // Decode returns the protobuf message of a statement. It does not support approvals.

@@ -25,7 +25,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
-	"github.com/lacre-metrology/lacre/internal/modulefetch"
+	"github.com/lacre-metrology/lacre/internal/reading/modulefetch"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/policy"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/nearest"
+	"github.com/lacre-metrology/lacre/internal/text/nearest"
 )
 
 // Strangers returns the organisations in an endorsement policy that are not in the network, each with a

@@ -36,7 +36,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/lacre-metrology/lacre/internal/sockets"
+	"github.com/lacre-metrology/lacre/internal/system/sockets"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/version"
 )

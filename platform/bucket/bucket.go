@@ -26,7 +26,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/lacre-metrology/lacre/internal/redact"
+	"github.com/lacre-metrology/lacre/internal/text/redact"
 )
 
 // Store stores objects under names that contain no "/". It is safe for concurrent use.

@@ -9,7 +9,7 @@ package cause
 import (
 	"errors"
 
-	"github.com/lacre-metrology/lacre/internal/portable"
+	"github.com/lacre-metrology/lacre/internal/system/portable"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 

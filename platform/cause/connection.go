@@ -11,7 +11,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/internal/portable"
+	"github.com/lacre-metrology/lacre/internal/system/portable"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/internal/redact"
+	"github.com/lacre-metrology/lacre/internal/text/redact"
 )
 
 // The default ports for outgoing connections.

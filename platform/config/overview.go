@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/internal/table"
+	"github.com/lacre-metrology/lacre/internal/text/table"
 )
 
 // Overview lists the top-level keys of a configuration struct, one per line, each with the beginning of its doc

@@ -14,8 +14,8 @@ import (
 	"syscall"
 
 	"github.com/lacre-metrology/lacre/core/reason"
-	"github.com/lacre-metrology/lacre/internal/redact"
-	"github.com/lacre-metrology/lacre/internal/reloading"
+	"github.com/lacre-metrology/lacre/internal/settings/reloading"
+	"github.com/lacre-metrology/lacre/internal/text/redact"
 	"github.com/lacre-metrology/lacre/platform/cause"
 	"github.com/lacre-metrology/lacre/platform/version"
 )

@@ -8,7 +8,7 @@ import (
 	"runtime/metrics"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/internal/memlimit"
+	"github.com/lacre-metrology/lacre/internal/system/memlimit"
 )
 
 // TuneMemory tunes allocation and garbage collection. A service's live heap is tens of megabytes, and each batch

@@ -23,7 +23,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/lacre-metrology/lacre/internal/portable"
+	"github.com/lacre-metrology/lacre/internal/system/portable"
 )
 
 // WriteFile replaces the content of path atomically and durably. It writes a temporary file in the same directory,

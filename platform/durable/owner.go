@@ -4,7 +4,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/lacre-metrology/lacre/internal/portable"
+	"github.com/lacre-metrology/lacre/internal/system/portable"
 )
 
 // keepOwner gives the file at path the owner and group that it had before, if they differ. Only root can make that

@@ -3,7 +3,7 @@ package durable
 import (
 	"fmt"
 
-	"github.com/lacre-metrology/lacre/internal/portable"
+	"github.com/lacre-metrology/lacre/internal/system/portable"
 )
 
 // Space returns the bytes available to this process on a directory's file system, and the file system's total size.

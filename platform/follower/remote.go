@@ -15,7 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/memlimit"
+	"github.com/lacre-metrology/lacre/internal/system/memlimit"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/testrand"
+	"github.com/lacre-metrology/lacre/internal/testing/testrand"
 )
 
 // certified makes a node's key and certificate files, and the authority.

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/testrand"
+	"github.com/lacre-metrology/lacre/internal/testing/testrand"
 )
 
 // both makes a node with two keys, and the authority that certified them.

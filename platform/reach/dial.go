@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/lacre-metrology/lacre/internal/sockets"
+	"github.com/lacre-metrology/lacre/internal/system/sockets"
 	"github.com/lacre-metrology/lacre/platform/cause"
 )
 

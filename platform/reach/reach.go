@@ -22,7 +22,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/resolver"
 
-	"github.com/lacre-metrology/lacre/internal/sockets"
+	"github.com/lacre-metrology/lacre/internal/system/sockets"
 	"github.com/lacre-metrology/lacre/platform/cause"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
 )

@@ -8,7 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/lacre-metrology/lacre/internal/walltime"
+	"github.com/lacre-metrology/lacre/internal/text/walltime"
 )
 
 // numeral describes how a number is written. Only decimal notation is accepted, without thousands separators,

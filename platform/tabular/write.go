@@ -1,6 +1,6 @@
 package tabular
 
-import tables "github.com/lacre-metrology/lacre/internal/table"
+import tables "github.com/lacre-metrology/lacre/internal/text/table"
 
 // TextCell prepares text for a cell of a table that programs and spreadsheets read. It replaces line breaks with
 // spaces, and prefixes an apostrophe if a spreadsheet would take the text for a formula.

@@ -25,7 +25,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/dsse"
+	"github.com/lacre-metrology/lacre/internal/formats/dsse"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
 )
 

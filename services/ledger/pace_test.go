@@ -9,8 +9,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/pace"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/node/pace"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 // Under either engine every replica directs callers to the leader, whose cutter paces them.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/state/statetest"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 // Replicas pack what is full while they work: reads, backups and replicas that

@@ -8,7 +8,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/state"
-	"github.com/lacre-metrology/lacre/internal/roster"
+	"github.com/lacre-metrology/lacre/internal/connect/roster"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/internal/testwait"
+	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 )
 
 // A replica that is stopped between applying a block and receiving its cosignatures still gets the certificate.

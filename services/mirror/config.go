@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/notation"
-	"github.com/lacre-metrology/lacre/internal/nearest"
+	"github.com/lacre-metrology/lacre/internal/text/nearest"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )

@@ -17,7 +17,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/signature"
-	"github.com/lacre-metrology/lacre/internal/attestation"
+	"github.com/lacre-metrology/lacre/internal/review/attestation"
 	"github.com/lacre-metrology/lacre/meter/enrolment"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/record"
-	"github.com/lacre-metrology/lacre/internal/pace"
+	"github.com/lacre-metrology/lacre/internal/node/pace"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 

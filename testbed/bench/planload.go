@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/pace"
+	"github.com/lacre-metrology/lacre/internal/node/pace"
 	"github.com/lacre-metrology/lacre/sandbox"
 )
 

@@ -20,7 +20,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
-	"github.com/lacre-metrology/lacre/internal/testwait"
+	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 	"github.com/lacre-metrology/lacre/meter"
 )
 

@@ -6,7 +6,7 @@ package child
 import (
 	"os/exec"
 
-	"github.com/lacre-metrology/lacre/internal/supervisor"
+	"github.com/lacre-metrology/lacre/internal/system/supervisor"
 )
 
 // Starter starts processes. The zero value is ready, and safe for concurrent use.

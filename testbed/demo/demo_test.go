@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/state"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 // TestDemoHolds runs the demonstration with few passes: everything that `make

@@ -12,7 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/signature"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/userdir"
+	"github.com/lacre-metrology/lacre/internal/system/userdir"
 	"github.com/lacre-metrology/lacre/operate/evidencekey"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"

@@ -18,7 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/timestamp"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/devtsa"
+	"github.com/lacre-metrology/lacre/internal/testing/devtsa"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/durable"

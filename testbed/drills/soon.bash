@@ -1,4 +1,4 @@
-# Source this file to wait for a condition in a test script. internal/testwait is the same for Go tests.
+# Source this file to wait for a condition in a test script. internal/testing/testwait is the same for Go tests.
 
 # A test script must never act on the network that its user works with.
 unset LACRE_NETWORK LACRE_TRUST

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/internal/supervisor"
+	"github.com/lacre-metrology/lacre/internal/system/supervisor"
 )
 
 // alteration is a flipped bit in a replica's files.

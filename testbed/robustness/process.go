@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/supervisor"
+	"github.com/lacre-metrology/lacre/internal/system/supervisor"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )

@@ -20,7 +20,8 @@ var testsMayAlso = map[string][]string{
 
 // everyTestMay lists the helpers that the tests of any folder may import.
 var everyTestMay = []string{
-	"internal/testneed", "internal/testrand", "internal/testshort", "internal/testtier", "internal/testwait",
+	"internal/testing/testneed", "internal/testing/testrand", "internal/testing/testshort",
+	"internal/testing/testtier", "internal/testing/testwait",
 }
 
 // mustNotReach lists packages that a folder must not import, even indirectly. Each includes its subpackages.
@@ -39,7 +40,7 @@ var mustNotReach = []struct{ from, to []string }{
 		[]string{prefix + "services", "github.com/hashicorp/raft", "github.com/minio/minio-go", "go.etcd.io/bbolt"},
 	},
 	{ // the protocol between organisations knows no command line
-		[]string{"cli/internal/foldersync"},
+		[]string{"internal/network/foldersync"},
 		[]string{prefix + "cli/internal/base", "github.com/spf13/cobra", "github.com/spf13/pflag"},
 	},
 }

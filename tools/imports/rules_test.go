@@ -58,7 +58,7 @@ func TestRules(t *testing.T) {
 		"one service":            {"services/ledger/internal/api", "services/ledger", ""},
 		"another service":        {"services/ledger/internal/api", "services/compute", "services/ledger may import only"},
 		"a reader and a node":    {"services/public", "services/ledger", "services/public may import only"},
-		"a helper":               {"internal/blocks", "platform/durable", "internal may import only"},
+		"a helper":               {"internal/reading/blocks", "platform/durable", "internal may import only"},
 		"the commands":           {"testbed/demo", "cli/internal/base", "testbed may import only"},
 		"a forwarder":            {"sandbox/audit", "audit", ""},
 		"beside the forwarder":   {"sandbox/fuel", "audit", "sandbox may import only"},
@@ -90,12 +90,12 @@ func TestCoreReachesNoNetwork(t *testing.T) {
 
 func TestTheFolderProtocolReachesNoCommandLine(t *testing.T) {
 	for dependency, allowed := range map[string]bool{
-		prefix + "cli/internal/base":     false,
-		"github.com/spf13/cobra":         false,
-		"github.com/spf13/pflag":         false,
-		prefix + "cli/internal/drafting": true,
+		prefix + "cli/internal/base":          false,
+		"github.com/spf13/cobra":              false,
+		"github.com/spf13/pflag":              false,
+		prefix + "internal/notified/drafting": true,
 	} {
-		protocol := listed{ImportPath: prefix + "cli/internal/foldersync", Deps: []string{dependency}}
+		protocol := listed{ImportPath: prefix + "internal/network/foldersync", Deps: []string{dependency}}
 		if faults := layout(t).check([]listed{protocol}); (len(faults) == 0) != allowed {
 			t.Errorf("%s: got %v, want allowed = %t", dependency, faults, allowed)
 		}

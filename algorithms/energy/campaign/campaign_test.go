@@ -6,7 +6,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/energy"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
-	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
 )
 
 // TestAccuracy is the acceptance of the module on simulated windows, in short. The bounds are part of the

@@ -9,7 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/campaign"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
-	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
 )
 
 func TestTypeTestOfVersion2(t *testing.T) {

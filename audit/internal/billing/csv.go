@@ -5,7 +5,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/internal/table"
+	"github.com/lacre-metrology/lacre/internal/text/table"
 )
 
 // CSV writes bills as a table. Its first columns are those of measurements.Bill.WriteCSV.

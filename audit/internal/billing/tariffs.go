@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/internal/tariff"
-	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 )
 
 type (

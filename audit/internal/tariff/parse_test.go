@@ -8,7 +8,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/platform/userfile/userfiletest"
 )
 

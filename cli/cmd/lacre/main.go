@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/lacre-metrology/lacre/cli/internal/command"
-	"github.com/lacre-metrology/lacre/internal/memlimit"
+	"github.com/lacre-metrology/lacre/internal/system/memlimit"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 

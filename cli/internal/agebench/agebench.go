@@ -1,9 +1,9 @@
-// Package age measures how the cost of reading a ledger depends on its age. It builds a young ledger and an old one
-// that has many times as many blocks, meters and days, runs every command that reads a ledger against both, and
+// Package agebench measures how the cost of reading a ledger depends on its age. It builds a young ledger and an old
+// one that has many times as many blocks, meters and days, runs every command that reads a ledger against both, and
 // compares the bytes that each command received and the time that it took.
 //
 // Both ledgers are real: a replica orders, validates and certifies every block, with a simulated clock.
-package age
+package agebench
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package age_test
+package agebench_test
 
 import (
 	"context"

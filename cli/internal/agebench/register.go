@@ -1,4 +1,4 @@
-package age
+package agebench
 
 import (
 	"bytes"

@@ -1,11 +1,11 @@
-package age
+package agebench
 
 import (
 	"fmt"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/internal/table"
+	"github.com/lacre-metrology/lacre/internal/text/table"
 )
 
 // Report is the result of a run.

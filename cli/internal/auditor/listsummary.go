@@ -10,7 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/keyuse"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/screen"
-	"github.com/lacre-metrology/lacre/internal/plural"
+	"github.com/lacre-metrology/lacre/internal/text/plural"
 )
 
 // summariseEvents returns the summary of "events", which lists every event.

@@ -15,14 +15,14 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/failover"
-	"github.com/lacre-metrology/lacre/internal/patient"
+	"github.com/lacre-metrology/lacre/internal/connect/calltimeout"
+	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/reading/failover"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -217,7 +217,7 @@ func (t *Target) Dial(ctx context.Context, e Endpoint, o rpcclient.Options) (grp
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { _ = connection.Close() }) // Close fails only if it is called twice
-	return patient.Wrap(connection, e.Address, wait), nil
+	return calltimeout.Wrap(connection, e.Address, wait), nil
 }
 
 // Replica calls f with a client of the replicas.

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/algorithms/interval"
-	"github.com/lacre-metrology/lacre/cli/internal/intervalfile"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/internal/intake/intervalfile"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 

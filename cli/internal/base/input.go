@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/witness"
-	"github.com/lacre-metrology/lacre/internal/redact"
+	"github.com/lacre-metrology/lacre/internal/text/redact"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/core/digest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/modulefetch"
+	"github.com/lacre-metrology/lacre/internal/reading/modulefetch"
 	"github.com/lacre-metrology/lacre/platform/rpcclient"
 )
 

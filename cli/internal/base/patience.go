@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lacre-metrology/lacre/internal/patient"
+	"github.com/lacre-metrology/lacre/internal/connect/calltimeout"
 )
 
 // DefaultPatience is the default timeout for an unresponsive node.
@@ -32,7 +32,7 @@ func (p *Patience) Limit() (time.Duration, error) {
 }
 
 // UnreachedError reports that a node could not be reached, so its answer is unknown.
-type UnreachedError = patient.UnreachedError
+type UnreachedError = calltimeout.UnreachedError
 
 // Unreached reports whether err means that the node did not respond.
-func Unreached(err error) bool { return patient.Unreached(err) }
+func Unreached(err error) bool { return calltimeout.Unreached(err) }

@@ -16,8 +16,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/interval"
-	"github.com/lacre-metrology/lacre/cli/internal/intervalfile"
-	"github.com/lacre-metrology/lacre/cli/internal/labtest"
+	"github.com/lacre-metrology/lacre/internal/intake/intervalfile"
+	"github.com/lacre-metrology/lacre/internal/notified/labtest"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/meter/simulate"
 	"github.com/lacre-metrology/lacre/platform/userfile"

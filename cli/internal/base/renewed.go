@@ -15,7 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/roster"
+	"github.com/lacre-metrology/lacre/internal/connect/roster"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/platform/follower"

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lacre-metrology/lacre/cli/internal/age"
+	"github.com/lacre-metrology/lacre/cli/internal/agebench"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 )
 
@@ -21,10 +21,10 @@ func TestBenchAgeCoversEveryCommand(t *testing.T) {
 		}
 		return c
 	}
-	for _, line := range age.Lines() {
+	for _, line := range agebench.Lines() {
 		covered[cover(line)] = true
 	}
-	for _, names := range age.NotTimed {
+	for _, names := range agebench.NotTimed {
 		for _, name := range names {
 			c := cover(name)
 			if covered[c] || c.CommandPath() != "lacre "+name {
@@ -37,8 +37,8 @@ func TestBenchAgeCoversEveryCommand(t *testing.T) {
 	walk = func(c *cobra.Command) {
 		isGroup := c.HasSubCommands() && !c.HasAvailableLocalFlags()
 		if c.Runnable() && !isGroup && !covered[c] && !replaced(c) {
-			t.Errorf("%q is missing from cli/internal/age/steps.go: add it to steps if it reads a ledger, else to NotTimed",
-				c.CommandPath())
+			t.Errorf("%q is missing from cli/internal/agebench/steps.go: add it to steps if it reads a ledger, "+
+				"else to NotTimed", c.CommandPath())
 		}
 		for _, child := range c.Commands() {
 			walk(child)

@@ -30,9 +30,9 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/auditor"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/body"
 	"github.com/lacre-metrology/lacre/cli/internal/evidencecmd"
 	"github.com/lacre-metrology/lacre/cli/internal/noticecmd"
+	"github.com/lacre-metrology/lacre/cli/internal/notifiedbody"
 	"github.com/lacre-metrology/lacre/cli/internal/operator"
 	"github.com/lacre-metrology/lacre/cli/internal/receiptcmd"
 	"github.com/lacre-metrology/lacre/cli/internal/screen"
@@ -153,8 +153,8 @@ func users(a *base.App) []user {
 			noticecmd.NewNotice(a), newOCMF(a),
 		}},
 		{"body", "Approve and test, as a notified body:", []*cobra.Command{
-			body.NewOffice(a), newModule(a), newApproval(a), body.NewTable(a), body.NewCanary(a), body.NewAffected(a),
-			body.NewResponsibility(a),
+			notifiedbody.NewOffice(a), newModule(a), newApproval(a), notifiedbody.NewTable(a),
+			notifiedbody.NewCanary(a), notifiedbody.NewAffected(a), notifiedbody.NewResponsibility(a),
 		}},
 		{"signer", "Sign and submit, as a notified body or an operator:", []*cobra.Command{newStatement(a)}},
 		{"operator", "Run a network, as an operator:", []*cobra.Command{

@@ -7,9 +7,9 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/cli/internal/auditor"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/body"
 	"github.com/lacre-metrology/lacre/cli/internal/measurementcmd"
 	"github.com/lacre-metrology/lacre/cli/internal/metering"
+	"github.com/lacre-metrology/lacre/cli/internal/notifiedbody"
 	"github.com/lacre-metrology/lacre/cli/internal/ocmfcheck"
 	"github.com/lacre-metrology/lacre/cli/internal/operator"
 )
@@ -28,14 +28,30 @@ func newMeter(a *base.App) *cobra.Command {
 		Long: `Each meter has a directory, by default meters/METER in the network directory. In
 it, key.pem signs samples, tls.pem secures connections, meter.json describes the
 registration, and outbox/ stores each sample until its receipt is verified.`,
-	}, body.NewMeterList(a), body.NewMeterShow(a), metering.NewMeterKeygen(a), body.NewMeterRegister(a),
-		metering.NewMeterSend(a), metering.NewMeterSimulate(a), metering.NewMeterConformance(a),
-		measurementcmd.NewMeterMeasurements(a), measurementcmd.NewMeterBill(a), body.NewMeterHistory(a),
-		body.NewMeterCompare(a), body.NewMeterStatus(a), body.NewMeterParameters(a), body.NewMeterBatch(a),
-		base.RareCommand(metering.NewMeterHeartbeat(a)), base.RareCommand(metering.NewMeterEnrol(a)),
-		base.RareCommand(body.NewMeterChallenge(a)), base.RareCommand(metering.NewMeterOutbox(a)),
-		base.RareCommand(auditor.NewMeterSilence(a)), base.RareCommand(body.NewMeterCorrect(a)),
-		base.RareCommand(body.NewMeterDoubt(a)), base.RareCommand(body.NewMeterRollover(a)))
+	},
+		notifiedbody.NewMeterList(a),
+		notifiedbody.NewMeterShow(a),
+		metering.NewMeterKeygen(a),
+		notifiedbody.NewMeterRegister(a),
+		metering.NewMeterSend(a),
+		metering.NewMeterSimulate(a),
+		metering.NewMeterConformance(a),
+		measurementcmd.NewMeterMeasurements(a),
+		measurementcmd.NewMeterBill(a),
+		notifiedbody.NewMeterHistory(a),
+		notifiedbody.NewMeterCompare(a),
+		notifiedbody.NewMeterStatus(a),
+		notifiedbody.NewMeterParameters(a),
+		notifiedbody.NewMeterBatch(a),
+		base.RareCommand(metering.NewMeterHeartbeat(a)),
+		base.RareCommand(metering.NewMeterEnrol(a)),
+		base.RareCommand(notifiedbody.NewMeterChallenge(a)),
+		base.RareCommand(metering.NewMeterOutbox(a)),
+		base.RareCommand(auditor.NewMeterSilence(a)),
+		base.RareCommand(notifiedbody.NewMeterCorrect(a)),
+		base.RareCommand(notifiedbody.NewMeterDoubt(a)),
+		base.RareCommand(notifiedbody.NewMeterRollover(a)),
+	)
 }
 
 func newModule(a *base.App) *cobra.Command {
@@ -46,9 +62,18 @@ func newModule(a *base.App) *cobra.Command {
 signal. It is identified by the SHA-256 of its file. Any command that takes a
 module file also accepts an instrument name, which selects a built-in module:
 ` + strings.Join(instrument.Names(), ", ") + `. A version may follow, as in "speed 2.0.0".`,
-	}, body.NewModuleList(a), body.NewModuleShow(a), body.NewModuleNew(a), body.NewModuleLower(a),
-		body.NewModuleInspect(a), body.NewModuleRun(a), body.NewModuleTest(a), operator.NewModuleInstall(a),
-		body.NewModuleGet(a), body.NewModuleExport(a))
+	},
+		notifiedbody.NewModuleList(a),
+		notifiedbody.NewModuleShow(a),
+		notifiedbody.NewModuleNew(a),
+		notifiedbody.NewModuleLower(a),
+		notifiedbody.NewModuleInspect(a),
+		notifiedbody.NewModuleRun(a),
+		notifiedbody.NewModuleTest(a),
+		operator.NewModuleInstall(a),
+		notifiedbody.NewModuleGet(a),
+		notifiedbody.NewModuleExport(a),
+	)
 }
 
 func newOCMF(a *base.App) *cobra.Command {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 // writeSurvey simulates 50 vehicles at 50 to 148 km/h over loops that are registered as 2 m apart. It returns the

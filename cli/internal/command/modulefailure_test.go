@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/diagnose"
-	"github.com/lacre-metrology/lacre/cli/internal/funcnames"
+	"github.com/lacre-metrology/lacre/internal/toolchain/diagnose"
+	"github.com/lacre-metrology/lacre/internal/toolchain/funcnames"
 	w "github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )
 

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/internal/testwait"
+	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 )
 
 // A dialogue is a command that runs in this process with a pseudo-terminal as its standard input.

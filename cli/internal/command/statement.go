@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/body"
+	"github.com/lacre-metrology/lacre/cli/internal/notifiedbody"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
 )
 
@@ -39,9 +39,16 @@ func newApproval(a *base.App) *cobra.Command {
 statement about the module's SHA-256, signed by a notified body and by the
 manufacturer. Draft it here, then use "lacre statement sign" and
 "lacre statement submit".`,
-	}, body.NewApprovalDraft(a), body.NewApprovalStatus(a), body.NewApprovalDoubt(a), body.NewApprovalList(a),
-		statements.NewApprovalShow(a, body.ShowApproval), body.NewApprovalHistory(a), statements.NewApprovalVerify(a),
-		statements.NewApprovalExport(a))
+	},
+		notifiedbody.NewApprovalDraft(a),
+		notifiedbody.NewApprovalStatus(a),
+		notifiedbody.NewApprovalDoubt(a),
+		notifiedbody.NewApprovalList(a),
+		statements.NewApprovalShow(a, notifiedbody.ShowApproval),
+		notifiedbody.NewApprovalHistory(a),
+		statements.NewApprovalVerify(a),
+		statements.NewApprovalExport(a),
+	)
 	for _, old := range statementCommands(a) {
 		old.Aliases = nil // "list" is another command here
 		c.AddCommand(base.Replaced("statement", old))

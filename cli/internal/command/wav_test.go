@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/internal/wav/wavtest"
+	"github.com/lacre-metrology/lacre/internal/formats/wav/wavtest"
 	w "github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )
 

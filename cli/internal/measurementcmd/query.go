@@ -5,8 +5,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/trust"
+	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 )
 
 // queryFlags holds the flags that "meter measurements" and "meter bill" share.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/intervalfile"
 	"github.com/lacre-metrology/lacre/core/notation"
-	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/intake/intervalfile"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 )
 
 func declareOneDirection(flags *pflag.FlagSet, confirmed *bool) {

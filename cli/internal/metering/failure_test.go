@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/cli/internal/diagnose"
+	"github.com/lacre-metrology/lacre/internal/toolchain/diagnose"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
 	"github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/intervalfile"
+	"github.com/lacre-metrology/lacre/internal/intake/intervalfile"
 )
 
 // An Importer runs the flags, the reader and the planner of "lacre meter send" for one interval meter, without a

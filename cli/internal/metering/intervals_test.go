@@ -11,7 +11,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/intervalfile"
+	"github.com/lacre-metrology/lacre/internal/intake/intervalfile"
 	"github.com/lacre-metrology/lacre/meter"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/testseed"
-	"github.com/lacre-metrology/lacre/internal/testshort"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 var wantedFiles = flag.Int("files", 0, "number of utilities' files to generate from a fresh seed")

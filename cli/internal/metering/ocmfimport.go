@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/importer"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
-	"github.com/lacre-metrology/lacre/internal/plural"
+	"github.com/lacre-metrology/lacre/internal/intake/importer"
+	"github.com/lacre-metrology/lacre/internal/text/plural"
 )
 
 // importDir holds an importer's state, in the directory of the network or of a single meter.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/interval"
-	"github.com/lacre-metrology/lacre/cli/internal/intervalfile"
 	"github.com/lacre-metrology/lacre/core/notation"
-	"github.com/lacre-metrology/lacre/internal/plural"
+	"github.com/lacre-metrology/lacre/internal/intake/intervalfile"
+	"github.com/lacre-metrology/lacre/internal/text/plural"
 )
 
 // A preview shows how "lacre meter send" understands one file, or the files that it joins.

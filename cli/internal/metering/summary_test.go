@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/importer"
 	"github.com/lacre-metrology/lacre/cli/internal/screen"
+	"github.com/lacre-metrology/lacre/internal/intake/importer"
 	"github.com/lacre-metrology/lacre/meter/conformance"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
-	"github.com/lacre-metrology/lacre/internal/portable"
+	"github.com/lacre-metrology/lacre/internal/system/portable"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 

@@ -1,4 +1,4 @@
-package body
+package notifiedbody
 
 import (
 	"context"
@@ -11,10 +11,10 @@ import (
 	"github.com/lacre-metrology/lacre/audit/affected"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/internal/plural"
+	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/plural"
 )
 
 // affectedRun is the command line of `affected`.

@@ -1,4 +1,4 @@
-package body
+package notifiedbody
 
 import (
 	"context"
@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
-	"github.com/lacre-metrology/lacre/internal/table"
+	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/table"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 )
 

@@ -1,10 +1,10 @@
-package body
+package notifiedbody
 
 import (
 	"context"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
+	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 )
 
 // readMeterLife reads a registered meter from the certified ledger.

@@ -1,4 +1,4 @@
-package body
+package notifiedbody
 
 import (
 	"crypto"
@@ -15,13 +15,13 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
-	"github.com/lacre-metrology/lacre/cli/internal/enrolling"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
-	"github.com/lacre-metrology/lacre/internal/attestation"
+	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/notified/enrolling"
+	"github.com/lacre-metrology/lacre/internal/review/attestation"
 	"github.com/lacre-metrology/lacre/meter/enrolment"
 )
 

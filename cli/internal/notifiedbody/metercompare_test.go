@@ -1,4 +1,4 @@
-package body
+package notifiedbody
 
 import (
 	"strings"
@@ -6,7 +6,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/measurements/measurementstest"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/comparison"
+	"github.com/lacre-metrology/lacre/internal/notified/comparison"
 )
 
 // The scale reads 6 kg too much, and its national table deducts 7 kg.

@@ -1,12 +1,12 @@
-package body
+package notifiedbody
 
 import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
+	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 )
 
 // parameterFlags are the flags that give new parameters.

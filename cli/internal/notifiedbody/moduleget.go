@@ -1,4 +1,4 @@
-package body
+package notifiedbody
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/modulefetch"
+	"github.com/lacre-metrology/lacre/internal/reading/modulefetch"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 

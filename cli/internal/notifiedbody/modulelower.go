@@ -1,4 +1,4 @@
-package body
+package notifiedbody
 
 import (
 	"fmt"
@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/funcnames"
-	"github.com/lacre-metrology/lacre/cli/internal/lower"
+	"github.com/lacre-metrology/lacre/internal/toolchain/funcnames"
+	"github.com/lacre-metrology/lacre/internal/toolchain/lower"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 

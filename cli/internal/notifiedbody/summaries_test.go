@@ -1,4 +1,4 @@
-package body
+package notifiedbody
 
 import (
 	"slices"
@@ -9,8 +9,8 @@ import (
 	"github.com/lacre-metrology/lacre/audit/affected"
 	"github.com/lacre-metrology/lacre/audit/canary"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/comparison"
 	"github.com/lacre-metrology/lacre/cli/internal/screen"
+	"github.com/lacre-metrology/lacre/internal/notified/comparison"
 	"github.com/lacre-metrology/lacre/operate/register"
 	"github.com/lacre-metrology/lacre/operate/typetest"
 )

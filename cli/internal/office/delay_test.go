@@ -6,7 +6,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/speed"
 	"github.com/lacre-metrology/lacre/core/approval"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 var delayField = parameterName(approval.Field{Name: "channel_delay", Unit: "us"})

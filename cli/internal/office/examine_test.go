@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/measurements/measurementstest"
-	"github.com/lacre-metrology/lacre/cli/internal/comparison"
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/notified/comparison"
+	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	wasm "github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )
 

@@ -14,27 +14,28 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/internal/review/dropfolder"
-	"github.com/lacre-metrology/lacre/internal/testshort"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/review/fingerprint"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
 // saved puts the draft of a review into the inbox, and returns its file and its fingerprint.
-func (e *examiner) saved(review answer) (file, fingerprint string) {
+func (e *examiner) saved(review answer) (file, digits string) {
 	e.t.Helper()
 	before := e.inboxFiles()
 	page := e.do("Put in the inbox", review.path, "action=save", "key=0")
 	file = slices.DeleteFunc(e.inboxFiles(), func(f string) bool { return slices.Contains(before, f) })[0]
 	b, err := batch.Read(file)
 	check(e.t, err)
-	if fingerprint = drafting.Fingerprint(b.Digest()); !strings.Contains(page.body, fingerprint) {
-		e.t.Fatalf("the author does not see the fingerprint %s", fingerprint)
+	digits = fingerprint.Of(b.Digest())
+	if !strings.Contains(page.body, digits) {
+		e.t.Fatalf("the author does not see the fingerprint %s", digits)
 	}
-	return file, fingerprint
+	return file, digits
 }
 
 func TestSignsTheBytesThatWereShown(t *testing.T) {

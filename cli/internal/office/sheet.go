@@ -13,8 +13,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/text/usererr"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -59,7 +59,8 @@ func manyMeters(s *submission) (string, error) {
 		return "", errFaults
 	}
 	if err != nil { // the file's name is shown beside the field
-		return "", &usererr.InputError{Field: "spreadsheet", Err: errors.New(strings.TrimPrefix(err.Error(), t.Name+": "))}
+		cause := strings.TrimPrefix(err.Error(), t.Name+": ")
+		return "", &usererr.InputError{Field: "spreadsheet", Err: errors.New(cause)}
 	}
 	return next, nil
 }

@@ -8,9 +8,10 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/review/fingerprint"
 	"github.com/lacre-metrology/lacre/internal/text/usererr"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -98,7 +99,7 @@ func (v *review) offer(s *submission, data map[string]any) error {
 	data["Redraftable"] = v.redraftable(s.request)
 	data["Signable"] = v.signable() && len(s.office.Keys) > 0 && refused == nil
 	if s.office.isConfirmed(v.digest) && v.unsaved == nil && v.State == "waiting" {
-		data["Fingerprint"], data["Digest"] = drafting.Fingerprint(v.digest), v.digest.String()
+		data["Fingerprint"], data["Digest"] = fingerprint.Of(v.digest), v.digest.String()
 	}
 	if slices.ContainsFunc(inputs, func(in input) bool { return in.Type == "password" }) {
 		allowSignScript(s.w)
@@ -132,9 +133,9 @@ func (o *Office) act(r *request) error {
 func (v *review) confirm(s *submission) error {
 	switch typed := s.text("fingerprint"); {
 	case s.office.isConfirmed(v.digest):
-	case drafting.CheckFingerprint(typed, v.digest) == nil, drafting.CheckDigest(typed, v.digest.String()) == nil:
+	case fingerprint.Check(typed, v.digest) == nil, drafting.CheckDigest(typed, v.digest.String()) == nil:
 		s.office.confirmed.Store(v.digest, true)
-	case drafting.IsFingerprint(typed):
+	case fingerprint.WellFormed(typed):
 		s.fault("fingerprint", "fault.fingerprint")
 	default:
 		s.fault("fingerprint", "fault.digits")

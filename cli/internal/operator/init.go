@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/foldersync"
-	"github.com/lacre-metrology/lacre/internal/userdir"
+	"github.com/lacre-metrology/lacre/internal/network/foldersync"
+	"github.com/lacre-metrology/lacre/internal/system/userdir"
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
 

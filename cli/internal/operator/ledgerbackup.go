@@ -18,9 +18,9 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/internal/patient"
-	"github.com/lacre-metrology/lacre/internal/remedy"
-	"github.com/lacre-metrology/lacre/internal/sockets"
+	"github.com/lacre-metrology/lacre/internal/connect/calltimeout"
+	"github.com/lacre-metrology/lacre/internal/system/sockets"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/serviceconfig"
 	"github.com/lacre-metrology/lacre/platform/cause"
 	"github.com/lacre-metrology/lacre/platform/config"
@@ -266,7 +266,7 @@ func (b *patientBody) explain(ended, err error) error {
 	}
 	e := &base.UnreachedError{Address: b.address, Waited: time.Since(b.began), Cause: err.Error()}
 	if dial := (*net.OpError)(nil); errors.As(err, &dial) && dial.Op == "dial" {
-		return patient.UnreachedBy(e, &cause.Connection{Address: b.address, Step: cause.Dialling, Err: err})
+		return calltimeout.UnreachedBy(e, &cause.Connection{Address: b.address, Step: cause.Dialling, Err: err})
 	}
 	return e
 }

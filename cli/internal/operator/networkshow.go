@@ -8,7 +8,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/table"
+	"github.com/lacre-metrology/lacre/internal/text/table"
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/internal/userdir"
+	"github.com/lacre-metrology/lacre/internal/system/userdir"
 )
 
 // newNodeFilesCommand completes a command that prints the nodes' files whose names match pattern. If the command has

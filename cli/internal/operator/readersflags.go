@@ -11,7 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/state"
-	"github.com/lacre-metrology/lacre/internal/nearest"
+	"github.com/lacre-metrology/lacre/internal/text/nearest"
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
 

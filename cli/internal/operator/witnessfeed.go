@@ -19,7 +19,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/internal/tsaconfig"
+	"github.com/lacre-metrology/lacre/internal/settings/tsaconfig"
 	"github.com/lacre-metrology/lacre/platform/lifecycle"
 )
 

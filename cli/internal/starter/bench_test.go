@@ -1,4 +1,4 @@
-package lower
+package starter
 
 import (
 	"math"
@@ -12,9 +12,9 @@ import (
 	"github.com/tetratelabs/wazero"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
-	"github.com/lacre-metrology/lacre/cli/internal/starter"
 	"github.com/lacre-metrology/lacre/core/benchtest"
-	"github.com/lacre-metrology/lacre/internal/testneed"
+	"github.com/lacre-metrology/lacre/internal/testing/testneed"
+	"github.com/lacre-metrology/lacre/internal/toolchain/lower"
 	"github.com/lacre-metrology/lacre/sandbox"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
 )
@@ -28,7 +28,9 @@ func BenchmarkCost(b *testing.B) {
 func measureCost(b *testing.B, compiled []byte, in abi.Input) {
 	input, err := abi.EncodeInput(in)
 	check(b, err)
-	lowered := mustLower(b, compiled).Binary
+	result, err := lower.Module(compiled)
+	check(b, err)
+	lowered := result.Binary
 	compiler := sandbox.Config{CrossCheck: sandbox.CrossCheckNever}
 	interpreter := sandbox.Config{InterpreterOnly: true}
 	var fuel uint64
@@ -64,7 +66,7 @@ func measureCost(b *testing.B, compiled []byte, in abi.Input) {
 func compile(b *testing.B, name, source string) []byte {
 	testneed.Packages(b, "clang-19", "lld-19", "wasi-libc", "libclang-rt-19-dev-wasm32")
 	dir := filepath.Join(b.TempDir(), name)
-	check(b, starter.Write(dir, "trial"))
+	check(b, Write(dir, "trial"))
 	check(b, os.CopyFS(filepath.Join(dir, "source"), os.DirFS(filepath.Join("testdata", name))))
 	copyInstead := filepath.Join(dir, "copy") // of: lacre module lower FROM --out TO
 	check(b, os.WriteFile(copyInstead, []byte("#!/bin/sh\ncp \"$3\" \"$5\"\n"), 0o700))

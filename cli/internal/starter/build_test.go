@@ -15,8 +15,8 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
-	"github.com/lacre-metrology/lacre/internal/testneed"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testneed"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 	"github.com/lacre-metrology/lacre/sandbox"
 )
 
@@ -417,7 +417,7 @@ func TestExistingAlgorithmsMatchTheirReferences(t *testing.T) {
 			`--parameter relative_density=0.6`, " 12619.559715 m³"},
 	} {
 		f := folderWith(t, nil)
-		source := filepath.Join("..", "lower", "testdata", c.name)
+		source := filepath.Join("testdata", c.name)
 		files, err := os.ReadDir(source)
 		check(t, err)
 		for _, file := range files {

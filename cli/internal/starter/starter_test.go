@@ -8,11 +8,11 @@ import (
 	"testing"
 
 	_ "github.com/lacre-metrology/lacre/algorithms/builtin"
-	"github.com/lacre-metrology/lacre/internal/testneed"
+	"github.com/lacre-metrology/lacre/internal/testing/testneed"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
 )
 
-func check(t *testing.T, err error) {
+func check(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

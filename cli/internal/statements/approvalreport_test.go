@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/cli/internal/labtest"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/notified/labtest"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 )
 

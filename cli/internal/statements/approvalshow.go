@@ -10,9 +10,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
-	"github.com/lacre-metrology/lacre/cli/internal/enrolling"
 	"github.com/lacre-metrology/lacre/cli/internal/screen"
+	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/notified/enrolling"
+	"github.com/lacre-metrology/lacre/internal/review/fingerprint"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
@@ -124,7 +125,7 @@ func showing(b batch.Batch, schemas statement.Schemas, known *batch.Known) (show
 	e := b[0]
 	text, err := b.Text(schemas, known)
 	v := shownStatement{Digest: e.Digest().String(), PayloadType: e.PayloadType, SignedBy: []string{}, Text: text,
-		Fingerprint: drafting.Fingerprint(e.Digest())}
+		Fingerprint: fingerprint.Of(e.Digest())}
 	for _, s := range e.Signatures {
 		v.SignedBy = append(v.SignedBy, s.KeyID)
 	}
@@ -154,7 +155,7 @@ func showMany(a *base.App, b batch.Batch, summary *drafting.Summary, schemas sta
 		Fingerprint string           `json:"fingerprint"`
 		Statements  []shownStatement `json:"statements"`
 		Summary     string           `json:"summary,omitempty"`
-	}{Digest: b.Digest().String(), Summary: summary.String(), Fingerprint: drafting.Fingerprint(b.Digest())}
+	}{Digest: b.Digest().String(), Summary: summary.String(), Fingerprint: fingerprint.Of(b.Digest())}
 	var text strings.Builder
 	for i, e := range b {
 		if !full && !a.JSON {

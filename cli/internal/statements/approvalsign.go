@@ -7,9 +7,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
-	"github.com/lacre-metrology/lacre/cli/internal/enrolling"
 	"github.com/lacre-metrology/lacre/cli/internal/office"
+	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/notified/enrolling"
+	"github.com/lacre-metrology/lacre/internal/review/fingerprint"
 )
 
 // signRun is the command line of `statement sign`.
@@ -106,7 +107,7 @@ func runSign(ctx context.Context, a *base.App, s *signRun, path string) error {
 	if len(s.Keys)+len(s.Programs) == 0 {
 		return base.Usage("no key to sign with: give --key FILE or --signer COMMAND")
 	}
-	if s.fingerprint != "" && (s.digest != "" || !drafting.IsFingerprint(s.fingerprint)) {
+	if s.fingerprint != "" && (s.digest != "" || !fingerprint.WellFormed(s.fingerprint)) {
 		return base.Usage("--fingerprint takes 40 digits, as \"lacre statement show\" prints them, and replaces --digest")
 	}
 	if s.chips != (enrolling.Trust{}) || s.testReport != "" {
@@ -160,6 +161,6 @@ func runSign(ctx context.Context, a *base.App, s *signRun, path string) error {
 	if s.submitNow {
 		return withRedraft(submit(ctx, a, desk, file.Batch, false), file.Batch, path)
 	}
-	a.Say("fingerprint for the next signer: %s", drafting.Fingerprint(review.Digest()))
+	a.Say("fingerprint for the next signer: %s", fingerprint.Of(review.Digest()))
 	return a.WriteFile(s.out, signed)
 }

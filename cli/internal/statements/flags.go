@@ -5,7 +5,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/enrolling"
+	"github.com/lacre-metrology/lacre/internal/notified/enrolling"
 )
 
 // FormatFlags returns the names of the flags that describe the format of a --recording, followed by others.

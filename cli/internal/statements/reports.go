@@ -6,11 +6,11 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
-	"github.com/lacre-metrology/lacre/cli/internal/enrolling"
 	"github.com/lacre-metrology/lacre/cli/internal/office"
-	"github.com/lacre-metrology/lacre/internal/attestation"
-	"github.com/lacre-metrology/lacre/internal/plural"
+	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/notified/enrolling"
+	"github.com/lacre-metrology/lacre/internal/review/attestation"
+	"github.com/lacre-metrology/lacre/internal/text/plural"
 )
 
 // checkReports shows the reports and enrolments that are beside a file. It returns an error if an enrolment is false.

@@ -10,14 +10,14 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
-	"github.com/lacre-metrology/lacre/cli/internal/enrolling"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/attestation"
-	"github.com/lacre-metrology/lacre/internal/testrand"
+	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/notified/enrolling"
+	"github.com/lacre-metrology/lacre/internal/review/attestation"
+	"github.com/lacre-metrology/lacre/internal/testing/testrand"
 	"github.com/lacre-metrology/lacre/meter/enrolment"
 	"github.com/lacre-metrology/lacre/operate/batch"
 )

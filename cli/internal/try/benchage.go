@@ -5,13 +5,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lacre-metrology/lacre/cli/internal/age"
+	"github.com/lacre-metrology/lacre/cli/internal/agebench"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/internal/plural"
+	"github.com/lacre-metrology/lacre/internal/text/plural"
 )
 
 func newBenchAge(a *base.App) *cobra.Command {
-	o := age.Defaults()
+	o := agebench.Defaults()
 	var only string
 	c := a.Reading(&cobra.Command{
 		Use:   "age",
@@ -42,7 +42,7 @@ listed reason.`,
 				return base.Usage("--only: %w", err)
 			}
 			o.Progress = a.Err
-			return runBench(c.Context(), a, o, age.Run, func(r *age.Report) error {
+			return runBench(c.Context(), a, o, agebench.Run, func(r *agebench.Report) error {
 				return failed(len(r.Faults()) > 0, "%s", plural.Count(len(r.Faults()), "fault"))
 			})
 		},

@@ -6,13 +6,13 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/cli/internal/age"
-	"github.com/lacre-metrology/lacre/internal/testshort"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/cli/internal/agebench"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
-// On a ledger with 20 times the blocks, meters and days, only the commands with a reason in cli/internal/age/steps.go
-// receive more bytes.
+// On a ledger with 20 times the blocks, meters and days, only the commands with a reason in
+// cli/internal/agebench/steps.go receive more bytes.
 func TestCommandsDoNotGrowWithTheLedger(t *testing.T) {
 	testtier.Integration(t)
 	testshort.StartsProcesses(t)
@@ -31,12 +31,12 @@ func TestCommandsAboutAllMetersDoNotGrowWithTheBlocks(t *testing.T) {
 	compare(t, o, "audit --cross-check budgeted")
 }
 
-func small(t *testing.T) age.Options {
+func small(t *testing.T) agebench.Options {
 	lacre, err := exec.LookPath("lacre")
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := age.Defaults()
+	o := agebench.Defaults()
 	// A standing lists up to 256 later statements about other meters, for older verifiers. With 640 meters, more than
 	// that follow the old ledger's middle day.
 	o.Blocks, o.Meters, o.Times, o.Register = 16, 32, 20, 0
@@ -45,8 +45,8 @@ func small(t *testing.T) age.Options {
 }
 
 // compare runs the benchmark, and wants no fault and growth of the given commands.
-func compare(t *testing.T, o age.Options, growing ...string) {
-	report, err := age.Run(t.Context(), o)
+func compare(t *testing.T, o agebench.Options, growing ...string) {
+	report, err := agebench.Run(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +55,7 @@ func compare(t *testing.T, o age.Options, growing ...string) {
 		t.Error(fault)
 	}
 	for _, command := range growing {
-		if !slices.ContainsFunc(report.Rows, func(r age.Row) bool { return r.Command == command && r.Grows }) {
+		if !slices.ContainsFunc(report.Rows, func(r agebench.Row) bool { return r.Command == command && r.Grows }) {
 			t.Errorf("%s does not grow, so the test cannot detect growth", command)
 		}
 	}

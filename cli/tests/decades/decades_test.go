@@ -23,10 +23,10 @@ import (
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/timestamp"
 	"github.com/lacre-metrology/lacre/core/tlog"
-	"github.com/lacre-metrology/lacre/internal/devtsa"
-	"github.com/lacre-metrology/lacre/internal/sockets/socketstest"
-	"github.com/lacre-metrology/lacre/internal/testrand"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/system/sockets/socketstest"
+	"github.com/lacre-metrology/lacre/internal/testing/devtsa"
+	"github.com/lacre-metrology/lacre/internal/testing/testrand"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 var days = flag.Int("days", 30, "days between the feeder's rounds in TestB6_TwentyYears")

@@ -9,7 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/tlog"
-	"github.com/lacre-metrology/lacre/internal/sockets/socketstest"
+	"github.com/lacre-metrology/lacre/internal/system/sockets/socketstest"
 )
 
 // recoverLedger continues the ledger with a recovery and one more block.

@@ -38,8 +38,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/devtsa"
-	"github.com/lacre-metrology/lacre/internal/sockets/socketstest"
+	"github.com/lacre-metrology/lacre/internal/system/sockets/socketstest"
+	"github.com/lacre-metrology/lacre/internal/testing/devtsa"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
 )

@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/sleep"
-	"github.com/lacre-metrology/lacre/internal/sockets/socketstest"
+	"github.com/lacre-metrology/lacre/internal/system/sleep"
+	"github.com/lacre-metrology/lacre/internal/system/sockets/socketstest"
 )
 
 // faults has the functions that begin each kind of fault. They return the function that ends it.

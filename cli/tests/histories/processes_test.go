@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/supervisor"
+	"github.com/lacre-metrology/lacre/internal/system/supervisor"
 )
 
 // processes is the platform of real processes.

@@ -15,9 +15,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/sockets"
-	"github.com/lacre-metrology/lacre/internal/supervisor"
-	"github.com/lacre-metrology/lacre/internal/testwait"
+	"github.com/lacre-metrology/lacre/internal/system/sockets"
+	"github.com/lacre-metrology/lacre/internal/system/supervisor"
+	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 	"github.com/lacre-metrology/lacre/platform/daemon"
 )
 

@@ -22,9 +22,9 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/cli/internal/command"
-	"github.com/lacre-metrology/lacre/internal/reloading"
-	"github.com/lacre-metrology/lacre/internal/sleep"
-	"github.com/lacre-metrology/lacre/internal/sockets/socketstest"
+	"github.com/lacre-metrology/lacre/internal/settings/reloading"
+	"github.com/lacre-metrology/lacre/internal/system/sleep"
+	"github.com/lacre-metrology/lacre/internal/system/sockets/socketstest"
 	"github.com/lacre-metrology/lacre/platform/daemon"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	approvalservice "github.com/lacre-metrology/lacre/services/approval"

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/internal/supervisor"
-	"github.com/lacre-metrology/lacre/internal/testwait"
+	"github.com/lacre-metrology/lacre/internal/system/supervisor"
+	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 )
 
 var (

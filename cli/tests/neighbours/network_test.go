@@ -18,10 +18,10 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/command"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
-	"github.com/lacre-metrology/lacre/internal/runcost"
-	"github.com/lacre-metrology/lacre/internal/sleep"
-	"github.com/lacre-metrology/lacre/internal/sockets/socketstest"
-	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/node/runcost"
+	"github.com/lacre-metrology/lacre/internal/system/sleep"
+	"github.com/lacre-metrology/lacre/internal/system/sockets/socketstest"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/state"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 var always = span{founded - 60*minute, forever}

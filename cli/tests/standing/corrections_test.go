@@ -11,8 +11,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/command"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/internal/testtier"
-	"github.com/lacre-metrology/lacre/internal/testwait"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 )
 
 // wantChanges returns the fields in which the right parameters of a measurement differ from those that it used. All

@@ -12,7 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 // rivalry plays a history of body A. After each step, body B signs a statement of one of the hostile kinds, if there

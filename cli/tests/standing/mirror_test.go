@@ -14,8 +14,8 @@ import (
 
 	_ "modernc.org/sqlite" // registers the driver
 
-	"github.com/lacre-metrology/lacre/internal/testshort"
-	"github.com/lacre-metrology/lacre/internal/testwait"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
+	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 )
 
 var programs string // directory of the programs that the tests build

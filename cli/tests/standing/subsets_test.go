@@ -18,7 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/command"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 	page "github.com/lacre-metrology/lacre/services/public/page/answer"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/internal/testneed"
+	"github.com/lacre-metrology/lacre/internal/testing/testneed"
 )
 
 const maxCounter = 1 << 62

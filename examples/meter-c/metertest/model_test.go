@@ -20,9 +20,9 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/core/testseed"
-	"github.com/lacre-metrology/lacre/internal/testneed"
-	"github.com/lacre-metrology/lacre/internal/testrand"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testneed"
+	"github.com/lacre-metrology/lacre/internal/testing/testrand"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 	"github.com/lacre-metrology/lacre/meter/conformance"
 )
 

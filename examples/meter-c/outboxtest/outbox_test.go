@@ -15,9 +15,9 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/testseed"
-	"github.com/lacre-metrology/lacre/internal/testneed"
-	"github.com/lacre-metrology/lacre/internal/testshort"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testneed"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 var seeds = flag.Uint64("seeds", 1, "number of seeds for each scenario and geometry")

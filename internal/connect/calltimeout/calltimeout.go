@@ -1,5 +1,5 @@
-// Package patient gives every call on a gRPC connection a timeout, and names the node that does not respond.
-package patient
+// Package calltimeout gives every call on a gRPC connection a timeout, and names the node that does not respond.
+package calltimeout
 
 import (
 	"context"

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/internal/testrand"
+	"github.com/lacre-metrology/lacre/internal/testing/testrand"
 )
 
 // selfSigned returns a certificate whose serial number is encoded as the given bytes.

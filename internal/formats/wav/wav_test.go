@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	w "github.com/lacre-metrology/lacre/internal/wav/wavtest"
+	w "github.com/lacre-metrology/lacre/internal/formats/wav/wavtest"
 )
 
 func plain(tag, channels, bits int) string {

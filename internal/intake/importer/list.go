@@ -8,8 +8,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/audit/charging"
-	"github.com/lacre-metrology/lacre/internal/portable"
-	"github.com/lacre-metrology/lacre/internal/table"
+	"github.com/lacre-metrology/lacre/internal/system/portable"
+	"github.com/lacre-metrology/lacre/internal/text/table"
 )
 
 const listName = "not-imported.csv"

@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/charging"
-	"github.com/lacre-metrology/lacre/internal/portable"
-	"github.com/lacre-metrology/lacre/internal/userdir"
+	"github.com/lacre-metrology/lacre/internal/system/portable"
+	"github.com/lacre-metrology/lacre/internal/system/userdir"
 )
 
 // split divides paths into two groups: files and folders, and streams (standard input and named pipes).

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/walltime"
+	"github.com/lacre-metrology/lacre/internal/text/walltime"
 )
 
 // The values of Options.Clock.

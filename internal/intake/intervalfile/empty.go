@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/lacre-metrology/lacre/internal/plural"
+	"github.com/lacre-metrology/lacre/internal/text/plural"
 )
 
 // zero is the value of Options.EmptyCells that reads an empty cell as no energy.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/algorithms/interval"
-	"github.com/lacre-metrology/lacre/internal/plural"
+	"github.com/lacre-metrology/lacre/internal/text/plural"
 )
 
 var (

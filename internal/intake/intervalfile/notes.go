@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/internal/plural"
+	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/platform/tabular"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/walltime"
+	"github.com/lacre-metrology/lacre/internal/text/walltime"
 )
 
 const hoursOfLongestDay = 25

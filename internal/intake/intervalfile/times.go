@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/walltime"
+	"github.com/lacre-metrology/lacre/internal/text/walltime"
 )
 
 // The values of Options.Times.

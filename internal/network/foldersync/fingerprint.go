@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/review/fingerprint"
 	"github.com/lacre-metrology/lacre/internal/text/usererr"
 )
 
@@ -16,11 +16,11 @@ import (
 // AnnounceFingerprint prints the fingerprint of a draft. Only the command that made the draft may call it.
 func AnnounceFingerprint(user User, draft digest.Digest) {
 	user.Say("fingerprint %s\nread it out to every signer, and never put it into the folder",
-		drafting.Fingerprint(draft))
+		fingerprint.Of(draft))
 }
 
 func isFingerprintOf(typed string, draft digest.Digest) bool {
-	return drafting.CheckFingerprint(typed, draft) == nil
+	return fingerprint.Check(typed, draft) == nil
 }
 
 // chooseDraft returns the draft whose fingerprint the signer enters, or nil if the signer enters none. It has called

@@ -8,11 +8,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lacre-metrology/lacre/cli/internal/drafting"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/state"
-	"github.com/lacre-metrology/lacre/internal/configdiff"
-	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/review/configdiff"
+	"github.com/lacre-metrology/lacre/internal/review/fingerprint"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/internal/text/usererr"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -70,8 +70,8 @@ func advanceJoin(ctx context.Context, r *Run, request Request) error {
 	if err := installRunningNetwork(ctx, r, request, networkID); err != nil {
 		return err
 	}
-	fingerprint := drafting.Fingerprint(invitation.Digest()) // the signer has just entered it
-	return advanceChange(ctx, r, fingerprint, nil)
+	entered := fingerprint.Of(invitation.Digest()) // the signer has just entered it
+	return advanceChange(ctx, r, entered, nil)
 }
 
 // showInvitation prints the whole configuration, because all of it is new to a joining organisation.

@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/lacre-metrology/lacre/internal/portable"
+	"github.com/lacre-metrology/lacre/internal/system/portable"
 	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/internal/safepath/safepathtest"
+	"github.com/lacre-metrology/lacre/internal/system/safepath/safepathtest"
 )
 
 // serviceLink replaces a file or a directory with a link that a service's user owns.

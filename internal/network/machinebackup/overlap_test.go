@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/internal/safepath/safepathtest"
+	"github.com/lacre-metrology/lacre/internal/system/safepath/safepathtest"
 	"github.com/lacre-metrology/lacre/operate/serviceconfig"
 )
 

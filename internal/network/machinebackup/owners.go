@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"syscall"
 
-	"github.com/lacre-metrology/lacre/internal/portable"
-	"github.com/lacre-metrology/lacre/internal/remedy"
-	"github.com/lacre-metrology/lacre/internal/safepath"
+	"github.com/lacre-metrology/lacre/internal/system/portable"
+	"github.com/lacre-metrology/lacre/internal/system/safepath"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 )
 
 // An owner is a file's user and group. The names take precedence, because the services' users have other numbers on

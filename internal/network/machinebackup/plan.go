@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/internal/safepath"
-	"github.com/lacre-metrology/lacre/internal/userdir"
+	"github.com/lacre-metrology/lacre/internal/system/safepath"
+	"github.com/lacre-metrology/lacre/internal/system/userdir"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/bucket"
 	"github.com/lacre-metrology/lacre/platform/mounted"

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/cli/internal/sitelink"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/notified/sitelink"
 )
 
 // OfMeter reports whether a meter was compared, rather than recordings, and got the given verdict.

@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/audit/measurements/measurementstest"
-	"github.com/lacre-metrology/lacre/cli/internal/comparison"
-	"github.com/lacre-metrology/lacre/cli/internal/sitelink"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/notified/comparison"
+	"github.com/lacre-metrology/lacre/internal/notified/sitelink"
 )
 
 func TestOnlyAMeterThatPassedIsCertified(t *testing.T) {

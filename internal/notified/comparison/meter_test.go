@@ -9,8 +9,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/audit/measurements/measurementstest"
-	"github.com/lacre-metrology/lacre/cli/internal/comparison"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/notified/comparison"
 )
 
 // The scale m-1 measured 28.567 kg, nothing, 22.167 kg and 25.367 kg, a minute apart. Its table permits 7 kg.

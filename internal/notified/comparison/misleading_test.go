@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/measurements/measurementstest"
-	"github.com/lacre-metrology/lacre/cli/internal/comparison"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
 	"github.com/lacre-metrology/lacre/core/sample"
+	"github.com/lacre-metrology/lacre/internal/notified/comparison"
 )
 
 // weighings returns a replica on which scale m-2 has weighed a different load at each of the given times, in

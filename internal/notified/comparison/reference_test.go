@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/walltime"
+	"github.com/lacre-metrology/lacre/internal/text/walltime"
 )
 
 // lastRow returns the number of rows, the last row's time and value and the notes, or the error.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/lacre-metrology/lacre/core/approval"
-	"github.com/lacre-metrology/lacre/internal/nearest"
+	"github.com/lacre-metrology/lacre/internal/text/nearest"
 )
 
 // A Demand is a row that names a refusal in place of a reference value.

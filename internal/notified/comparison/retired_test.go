@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/audit/measurements/measurementstest"
-	"github.com/lacre-metrology/lacre/cli/internal/comparison"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/notified/comparison"
 )
 
 func TestB6_ValuesFromRetiredKeysAreNotCompared(t *testing.T) {

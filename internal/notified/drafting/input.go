@@ -7,7 +7,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/ranges"
+	"github.com/lacre-metrology/lacre/internal/review/ranges"
 	"github.com/lacre-metrology/lacre/internal/text/usererr"
 )
 

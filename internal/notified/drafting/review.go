@@ -15,9 +15,10 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/configdiff"
-	"github.com/lacre-metrology/lacre/internal/plural"
-	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/review/configdiff"
+	"github.com/lacre-metrology/lacre/internal/review/fingerprint"
+	"github.com/lacre-metrology/lacre/internal/text/plural"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/signedfile"
@@ -247,8 +248,8 @@ func CheckDigest(typed, want string) error {
 
 // Confirm checks the digest or the fingerprint that the signer received over another channel than the file.
 func (r *Review) Confirm(typed string) error {
-	check := CheckFingerprint
-	if !IsFingerprint(typed) {
+	check := fingerprint.Check
+	if !fingerprint.WellFormed(typed) {
 		check = func(typed string, d digest.Digest) error { return CheckDigest(typed, d.String()) }
 	}
 	err := check(typed, r.Digest())

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/cli/internal/labtest"
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/internal/notified/labtest"
 )
 
 func TestFuelLimitIsComparedWithTheTestedInputs(t *testing.T) {

@@ -18,9 +18,9 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/attestation"
-	"github.com/lacre-metrology/lacre/internal/certfile"
-	"github.com/lacre-metrology/lacre/internal/chipcert"
+	"github.com/lacre-metrology/lacre/internal/formats/chipcert"
+	"github.com/lacre-metrology/lacre/internal/review/attestation"
+	"github.com/lacre-metrology/lacre/internal/settings/certfile"
 	"github.com/lacre-metrology/lacre/meter/enrolment"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/durable"

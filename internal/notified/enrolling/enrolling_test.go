@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/internal/testrand"
+	"github.com/lacre-metrology/lacre/internal/testing/testrand"
 	"github.com/lacre-metrology/lacre/meter/enrolment"
 	"github.com/lacre-metrology/lacre/platform/userfile/userfiletest"
 )

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/cli/internal/comparison"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/internal/wav/wavtest"
+	"github.com/lacre-metrology/lacre/internal/formats/wav/wavtest"
+	"github.com/lacre-metrology/lacre/internal/notified/comparison"
 	wasm "github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )
 

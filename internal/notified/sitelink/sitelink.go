@@ -7,7 +7,7 @@ import (
 
 	"rsc.io/qr"
 
-	"github.com/lacre-metrology/lacre/internal/redact"
+	"github.com/lacre-metrology/lacre/internal/text/redact"
 )
 
 // maxURL limits the length of the site's URL, which keeps the QR code coarse enough to print and scan.

@@ -16,8 +16,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/internal/blocks"
-	"github.com/lacre-metrology/lacre/internal/blocks/blockstest"
+	"github.com/lacre-metrology/lacre/internal/reading/blocks"
+	"github.com/lacre-metrology/lacre/internal/reading/blocks/blockstest"
 )
 
 // aged returns a ledger with a block of two measurements every 10 s. Every tenth block registers a meter instead.

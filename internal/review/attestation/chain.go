@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/chipcert"
+	"github.com/lacre-metrology/lacre/internal/formats/chipcert"
 )
 
 // A chain leads from a chip's certificate to a trusted maker's.

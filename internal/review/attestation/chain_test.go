@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/chipcert"
-	"github.com/lacre-metrology/lacre/internal/testrand"
+	"github.com/lacre-metrology/lacre/internal/formats/chipcert"
+	"github.com/lacre-metrology/lacre/internal/testing/testrand"
 )
 
 // A holder is a certificate with its private key.

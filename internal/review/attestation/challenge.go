@@ -13,7 +13,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/signature"
-	"github.com/lacre-metrology/lacre/internal/chipcert"
+	"github.com/lacre-metrology/lacre/internal/formats/chipcert"
 	"github.com/lacre-metrology/lacre/meter/enrolment"
 )
 

@@ -1,4 +1,4 @@
-package drafting
+package fingerprint
 
 import (
 	"strings"
@@ -16,7 +16,7 @@ func TestFingerprint(t *testing.T) {
 		{31: 1}: "00000 00000 00000 00000 00000 00000 00000 00001",
 		largest: "32699 84665 64056 40394 57584 00791 31296 39935", // the end of 2^256-1
 	} {
-		if got := Fingerprint(d); got != want {
+		if got := Of(d); got != want {
 			t.Errorf("fingerprint of %s is %s, want %s", d, got, want)
 		}
 	}
@@ -24,17 +24,17 @@ func TestFingerprint(t *testing.T) {
 
 func FuzzCheckFingerprint(f *testing.F) {
 	d := digest.Plain(nil)
-	right := Fingerprint(d)
+	right := Of(d)
 	for _, typed := range []string{right, strings.ReplaceAll(right, " ", "-"), right[1:], right + "0", "", d.String()} {
 		f.Add(typed)
 	}
 	f.Fuzz(func(t *testing.T, typed string) {
 		digits := strings.Join(strings.Fields(strings.ReplaceAll(typed, "-", " ")), "")
-		err := CheckFingerprint(typed, d)
+		err := Check(typed, d)
 		if want := digits == strings.ReplaceAll(right, " ", ""); (err == nil) != want {
 			t.Errorf("%q: %v", typed, err)
 		}
-		if err == nil && !IsFingerprint(typed) {
+		if err == nil && !WellFormed(typed) {
 			t.Errorf("%q is accepted but has another form", typed)
 		}
 	})

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/internal/testrand"
+	"github.com/lacre-metrology/lacre/internal/testing/testrand"
 	"github.com/lacre-metrology/lacre/platform/userfile/userfiletest"
 )
 

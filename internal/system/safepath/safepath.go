@@ -17,8 +17,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/lacre-metrology/lacre/internal/portable"
-	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/system/portable"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 )
 
 const maxLinkDepth = 40

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
 )
 
 // spawn runs a shell script, and returns when the script has printed a line or has ended.

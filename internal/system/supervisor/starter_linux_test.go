@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
 )
 
 // Every thread of a process is scheduled as deploy/systemd schedules services, and its

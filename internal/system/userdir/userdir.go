@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/internal/portable"
+	"github.com/lacre-metrology/lacre/internal/system/portable"
 )
 
 // macNames lists what macOS creates in a folder or at the top of a medium.

@@ -19,7 +19,7 @@ import (
 
 	"github.com/smallstep/pkcs7"
 
-	"github.com/lacre-metrology/lacre/internal/rfc3161"
+	"github.com/lacre-metrology/lacre/internal/formats/rfc3161"
 )
 
 var (

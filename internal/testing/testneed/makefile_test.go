@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/internal/testshort"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
 )
 
 // runMake runs the project's Makefile with a PATH that has neither Go nor any optional program.
@@ -15,7 +15,7 @@ func runMake(t *testing.T, args ...string) ([]byte, error) {
 	t.Helper()
 	testshort.StartsProcesses(t)
 	command := exec.CommandContext(t.Context(), "make", args...)
-	command.Dir = "../.."
+	command.Dir = "../../.."
 	command.Env = []string{"PATH=" + pathWith(t, "getconf", "grep"), "GOTOOLCHAIN=local", "TMPDIR=" + t.TempDir()}
 	return command.CombinedOutput()
 }
@@ -45,9 +45,9 @@ func TestMakeTestEndsWithWhatToInstall(t *testing.T) {
 }
 
 func TestMakefileNamesKnownTargetsAndPackages(t *testing.T) {
-	makefile, err := os.ReadFile("../../Makefile")
+	makefile, err := os.ReadFile("../../../Makefile")
 	check(t, err)
-	suites, err := os.ReadFile("../../tools/suites.mk")
+	suites, err := os.ReadFile("../../../tools/suites.mk")
 	check(t, err)
 	makefile = append(makefile, suites...)
 	known := make(map[string]bool)

@@ -84,7 +84,7 @@ has_chromium() {
 }
 
 fail() {
-  echo "internal/testneed/packages.sh: $1" >&2
+  echo "internal/testing/testneed/packages.sh: $1" >&2
   exit 2
 }
 

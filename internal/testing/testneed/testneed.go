@@ -39,7 +39,7 @@ func Packages(t testing.TB, names ...string) {
 	optional := runScript(t, "list", "test")
 	for _, name := range names {
 		if !slices.Contains(optional, name) {
-			t.Fatalf(`%s needs a row with the tier "test" in internal/testneed/packages.sh`, name)
+			t.Fatalf(`%s needs a row with the tier "test" in internal/testing/testneed/packages.sh`, name)
 		}
 	}
 	missing := strings.Join(runScript(t, "missing", names...), " ")

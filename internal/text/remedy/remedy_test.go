@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 )
 
 func TestWithKeepsTheCause(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
-	"github.com/lacre-metrology/lacre/internal/plural"
+	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/sandbox"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
 )

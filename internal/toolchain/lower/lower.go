@@ -16,8 +16,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lacre-metrology/lacre/cli/internal/diagnose"
-	"github.com/lacre-metrology/lacre/cli/internal/lower/routines"
+	"github.com/lacre-metrology/lacre/internal/toolchain/diagnose"
+	"github.com/lacre-metrology/lacre/internal/toolchain/lower/routines"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
 )
 

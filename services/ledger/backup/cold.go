@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 
 	"github.com/lacre-metrology/lacre/core/reason"
-	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/platform/bucket"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/cold"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"

@@ -13,7 +13,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/devtsa"
+	"github.com/lacre-metrology/lacre/internal/testing/devtsa"
 )
 
 func main() {

@@ -18,9 +18,9 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/timestamp"
-	"github.com/lacre-metrology/lacre/internal/devtsa"
-	"github.com/lacre-metrology/lacre/internal/rfc3161"
-	"github.com/lacre-metrology/lacre/internal/testrand"
+	"github.com/lacre-metrology/lacre/internal/formats/rfc3161"
+	"github.com/lacre-metrology/lacre/internal/testing/devtsa"
+	"github.com/lacre-metrology/lacre/internal/testing/testrand"
 )
 
 func must[T any](value T, err error) T {

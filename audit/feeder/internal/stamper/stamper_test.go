@@ -13,7 +13,7 @@ import (
 	"github.com/smallstep/pkcs7"
 
 	"github.com/lacre-metrology/lacre/audit/feeder/internal/stamptest"
-	"github.com/lacre-metrology/lacre/internal/rfc3161"
+	"github.com/lacre-metrology/lacre/internal/formats/rfc3161"
 )
 
 const day = 24 * time.Hour

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/audit/internal/renewal"
-	"github.com/lacre-metrology/lacre/internal/redact"
+	"github.com/lacre-metrology/lacre/internal/text/redact"
 )
 
 // Reader reads a folder whose content is not trusted. It sees the stamps that the index listed when Open read it, so a

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/internal/renewal"
-	"github.com/lacre-metrology/lacre/internal/redact"
+	"github.com/lacre-metrology/lacre/internal/text/redact"
 )
 
 // downloadTimeout limits the download of each file.

@@ -24,8 +24,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
-	"github.com/lacre-metrology/lacre/internal/devtsa"
-	"github.com/lacre-metrology/lacre/internal/testrand"
+	"github.com/lacre-metrology/lacre/internal/testing/devtsa"
+	"github.com/lacre-metrology/lacre/internal/testing/testrand"
 )
 
 const origin = "ledger.example/0123456789abcdef"

@@ -8,7 +8,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/internal/safepath"
+	"github.com/lacre-metrology/lacre/internal/system/safepath"
 )
 
 // SetOwner gives a link to a user. The test must not be parallel.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/sockets"
+	"github.com/lacre-metrology/lacre/internal/system/sockets"
 )
 
 // The same exchange must give the same results in memory and on a real socket.

@@ -16,7 +16,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 func main() {

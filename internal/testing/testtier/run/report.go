@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 const (

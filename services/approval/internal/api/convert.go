@@ -11,7 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
-	"github.com/lacre-metrology/lacre/internal/dsse"
+	"github.com/lacre-metrology/lacre/internal/formats/dsse"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 

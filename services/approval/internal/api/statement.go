@@ -9,7 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
-	"github.com/lacre-metrology/lacre/internal/dsse"
+	"github.com/lacre-metrology/lacre/internal/formats/dsse"
 )
 
 // statement is a caller's envelope, in any form that DSSE allows.

@@ -33,9 +33,9 @@ import (
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
-	"github.com/lacre-metrology/lacre/internal/runcost"
-	"github.com/lacre-metrology/lacre/internal/runhooks"
-	"github.com/lacre-metrology/lacre/internal/sleep"
+	"github.com/lacre-metrology/lacre/internal/node/runcost"
+	"github.com/lacre-metrology/lacre/internal/node/runhooks"
+	"github.com/lacre-metrology/lacre/internal/system/sleep"
 	"github.com/lacre-metrology/lacre/platform/tracing"
 	"github.com/lacre-metrology/lacre/sandbox"
 )

@@ -14,8 +14,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
-	"github.com/lacre-metrology/lacre/internal/runcost"
-	"github.com/lacre-metrology/lacre/internal/sleep"
+	"github.com/lacre-metrology/lacre/internal/node/runcost"
+	"github.com/lacre-metrology/lacre/internal/system/sleep"
 	"github.com/lacre-metrology/lacre/sandbox"
 	w "github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/lacre-metrology/lacre/core/parallel"
-	"github.com/lacre-metrology/lacre/internal/memlimit"
+	"github.com/lacre-metrology/lacre/internal/system/memlimit"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
 )
 

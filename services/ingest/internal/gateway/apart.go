@@ -6,7 +6,7 @@ package gateway
 import (
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/sleep"
+	"github.com/lacre-metrology/lacre/internal/system/sleep"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/internal/election"
+	"github.com/lacre-metrology/lacre/internal/node/election"
 )
 
 // Heartbeat submits a meter's heartbeat to the ledger, which checks it, and returns its index in the log.

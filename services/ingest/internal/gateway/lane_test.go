@@ -11,7 +11,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 // The tests in this file check that lanes cost little where no meter is at fault.

@@ -13,9 +13,9 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
-	"github.com/lacre-metrology/lacre/internal/pace"
-	"github.com/lacre-metrology/lacre/internal/sleep"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/node/pace"
+	"github.com/lacre-metrology/lacre/internal/system/sleep"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
 )
 

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/pace"
+	"github.com/lacre-metrology/lacre/internal/node/pace"
 )
 
 // pacer limits a busy batcher to one small batch per interval (ADR 30). Intervals begin at multiples of their length on

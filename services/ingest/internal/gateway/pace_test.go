@@ -9,7 +9,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/sample"
-	"github.com/lacre-metrology/lacre/internal/pace"
+	"github.com/lacre-metrology/lacre/internal/node/pace"
 )
 
 // pacedBatcher is a batcher whose batches return after a fixed time, on the fake clock of synctest.

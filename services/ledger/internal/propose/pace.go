@@ -7,7 +7,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/record"
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
-	"github.com/lacre-metrology/lacre/internal/pace"
+	"github.com/lacre-metrology/lacre/internal/node/pace"
 )
 
 // pacer decides how long a proposal stays open for more submissions (ADR 30). It belongs to the goroutine of Run.

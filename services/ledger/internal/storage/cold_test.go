@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/reason"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 // shelf is cold storage in memory that can fail: before it does something, after

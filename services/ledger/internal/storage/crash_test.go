@@ -10,8 +10,8 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/lacre-metrology/lacre/internal/testshort"
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testshort"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 var errBroken = errors.New("injected failure")

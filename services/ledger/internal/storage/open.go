@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/state"
-	"github.com/lacre-metrology/lacre/internal/memlimit"
-	"github.com/lacre-metrology/lacre/internal/portable"
+	"github.com/lacre-metrology/lacre/internal/system/memlimit"
+	"github.com/lacre-metrology/lacre/internal/system/portable"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"

@@ -40,7 +40,7 @@ import (
 	"golang.org/x/net/netutil"
 
 	"github.com/lacre-metrology/lacre/core/tlog"
-	"github.com/lacre-metrology/lacre/internal/sockets"
+	"github.com/lacre-metrology/lacre/internal/system/sockets"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
 )
 

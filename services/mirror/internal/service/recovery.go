@@ -6,8 +6,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/governance"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/internal/recoveries"
-	"github.com/lacre-metrology/lacre/internal/remedy"
+	"github.com/lacre-metrology/lacre/internal/reading/recoveries"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 )
 
 // opened describes a database at the time when a session opened it. The session's own blocks need no check for a

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/lacre-metrology/lacre/core/reason"
-	"github.com/lacre-metrology/lacre/internal/memlimit"
+	"github.com/lacre-metrology/lacre/internal/system/memlimit"
 )
 
 // answers returns a handler that responds with the result of the callback, encoded as JSON. A *file is sent unchanged,

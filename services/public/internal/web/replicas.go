@@ -6,7 +6,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/internal/failover"
+	"github.com/lacre-metrology/lacre/internal/reading/failover"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
 )
 

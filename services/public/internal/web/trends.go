@@ -15,7 +15,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/daily"
 	"github.com/lacre-metrology/lacre/core/reason"
-	"github.com/lacre-metrology/lacre/internal/table"
+	"github.com/lacre-metrology/lacre/internal/text/table"
 )
 
 // routesTrends serves the figures of a meter or a site over several weeks.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/internal/testneed"
+	"github.com/lacre-metrology/lacre/internal/testing/testneed"
 )
 
 func TestCheckTellsChangedFiles(t *testing.T) {

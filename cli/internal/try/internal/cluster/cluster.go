@@ -22,8 +22,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/remedy"
-	"github.com/lacre-metrology/lacre/internal/supervisor"
+	"github.com/lacre-metrology/lacre/internal/system/supervisor"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )

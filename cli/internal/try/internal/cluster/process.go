@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/lacre-metrology/lacre/internal/supervisor"
+	"github.com/lacre-metrology/lacre/internal/system/supervisor"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 

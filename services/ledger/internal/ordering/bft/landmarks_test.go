@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 // restoring is an Applier that cannot name its state.

@@ -12,7 +12,7 @@ import (
 
 	protos "github.com/hyperledger-labs/SmartBFT/smartbftprotos"
 
-	"github.com/lacre-metrology/lacre/internal/testwait"
+	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 )
 

@@ -18,7 +18,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/sockets"
+	"github.com/lacre-metrology/lacre/internal/system/sockets"
 )
 
 const (

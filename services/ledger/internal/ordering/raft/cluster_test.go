@@ -15,8 +15,8 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
-	"github.com/lacre-metrology/lacre/internal/sockets/socketstest"
-	"github.com/lacre-metrology/lacre/internal/testwait"
+	"github.com/lacre-metrology/lacre/internal/system/sockets/socketstest"
+	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/link/linktest"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/testwait"
+	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 )
 
 func TestTimeoutsFollowTheRoundTrip(t *testing.T) { simulate(t, testTimeoutsFollowTheRoundTrip) }

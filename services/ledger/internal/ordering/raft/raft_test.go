@@ -14,7 +14,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
-	"github.com/lacre-metrology/lacre/internal/testwait"
+	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 )
 

@@ -3,7 +3,7 @@ package faulty
 import (
 	"testing"
 
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 func TestFails(t *testing.T) { t.Error("got 1, want 2") }

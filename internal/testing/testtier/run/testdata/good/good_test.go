@@ -3,7 +3,7 @@ package good
 import (
 	"testing"
 
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 func TestLong(t *testing.T) {

@@ -3,7 +3,7 @@ package sampled
 import (
 	"testing"
 
-	"github.com/lacre-metrology/lacre/internal/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 func TestSampled(t *testing.T) { t.Log(testtier.Sample(t, 3, 100), "repetitions") }

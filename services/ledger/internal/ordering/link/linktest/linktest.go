@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/sockets"
-	"github.com/lacre-metrology/lacre/internal/sockets/socketstest"
-	"github.com/lacre-metrology/lacre/internal/testrand"
+	"github.com/lacre-metrology/lacre/internal/system/sockets"
+	"github.com/lacre-metrology/lacre/internal/system/sockets/socketstest"
+	"github.com/lacre-metrology/lacre/internal/testing/testrand"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/link"
 )
 
