@@ -2,6 +2,8 @@
 // can be assessed without a bundle for each. The daily files, the auditor's report, bills, the mirror, the web site
 // and the replicas all use it.
 //
+// The package cannot move, because the released field bills.Ledger.Reveals has the type [Index].
+//
 // Source: docs/architecture.md, rule S12.
 //
 // Invariant: the package decides nothing. Every objection comes from receipt.ObjectionSet.

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -31,6 +32,11 @@ func parseLayers(page string) (layers, error) {
 	var below []string
 	for _, row := range tableRow.FindAllStringSubmatch(section, -1) {
 		l := layer{folders: foldersIn(row[1])}
+		for _, folder := range l.folders {
+			if within(folder, "internal") && path.Dir(folder) != "internal" {
+				return nil, fmt.Errorf("the table lists %s, but must list each subject as internal/SUBJECT", folder)
+			}
+		}
 		named := foldersIn(row[2])
 		for _, name := range named {
 			if !slices.ContainsFunc(below, func(folder string) bool { return within(folder, name) }) {

@@ -39,11 +39,10 @@ var mustNotReach = []struct{ from, to []string }{
 		[]string{"client"},
 		[]string{prefix + "services", "github.com/hashicorp/raft", "github.com/minio/minio-go", "go.etcd.io/bbolt"},
 	},
-	{ // the protocol between organisations knows no command line
-		[]string{"internal/network/foldersync"},
-		[]string{prefix + "cli/internal/base", "github.com/spf13/cobra", "github.com/spf13/pflag"},
-	},
 }
+
+// commandLine lists the packages that a library in internal must not reach, and that its tests must not import.
+var commandLine = []string{prefix + "cli", "github.com/spf13/cobra", "github.com/spf13/pflag"}
 
 // check returns the violations of the layers and of the lists above.
 func (all layers) check(packages []listed) []string {
@@ -56,10 +55,13 @@ func (all layers) check(packages []listed) []string {
 			continue
 		}
 		top, _, _ := strings.Cut(dir, "/")
+		testImports := slices.Concat(p.TestImports, p.XTestImports)
 		faults = append(faults, all.against(dir, p.Imports, nil)...)
-		faults = append(faults, all.against(dir, slices.Concat(p.TestImports, p.XTestImports),
-			slices.Concat(testsMayAlso[top], everyTestMay))...)
+		faults = append(faults, all.against(dir, testImports, slices.Concat(testsMayAlso[top], everyTestMay))...)
 		faults = append(faults, reached(dir, p.Deps)...)
+		if top == "internal" {
+			faults = append(faults, usesCommandLine(dir, slices.Concat(p.Deps, testImports))...)
+		}
 	}
 	return faults
 }
@@ -88,6 +90,17 @@ func reached(dir string, dependencies []string) []string {
 			if within(dir, rule.from...) && within(dependency, rule.to...) {
 				faults = append(faults, fmt.Sprintf("%s reaches %s, which it must not", dir, dependency))
 			}
+		}
+	}
+	return faults
+}
+
+// usesCommandLine lists the dependencies of the library in dir that belong to the command line.
+func usesCommandLine(dir string, dependencies []string) []string {
+	var faults []string
+	for _, dependency := range dependencies {
+		if within(dependency, commandLine...) {
+			faults = append(faults, fmt.Sprintf("%s uses %s: keep flags and commands in cli", dir, dependency))
 		}
 	}
 	return faults

@@ -24,7 +24,9 @@ func TestATableMustListLayersFromTheBottom(t *testing.T) {
 	for table, want := range map[string]string{
 		"| `a` | x | `b` |\n| `b` | x | nothing |\n": "not a lower layer",
 		"| `a` | x | all below except `c` |\n":       "not a lower layer",
-		"":                                           "no table",
+		"| `internal` | x | nothing |\n":             "must list each subject",
+		"| `internal/text/table` | x | nothing |\n":  "must list each subject",
+		"": "no table",
 	} {
 		if _, err := parseLayers("\n## Layout\n" + table); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", table, err, want)
@@ -58,7 +60,12 @@ func TestRules(t *testing.T) {
 		"one service":            {"services/ledger/internal/api", "services/ledger", ""},
 		"another service":        {"services/ledger/internal/api", "services/compute", "services/ledger may import only"},
 		"a reader and a node":    {"services/public", "services/ledger", "services/public may import only"},
-		"a helper":               {"internal/reading/blocks", "platform/durable", "internal may import only"},
+		"a helper":               {"internal/reading/blocks", "platform/durable", "internal/reading may import only"},
+		"within a subject":       {"internal/notified/drafting", "internal/notified/labtest", ""},
+		"a higher subject":       {"internal/network/foldersync", "internal/notified/drafting", "may import only"},
+		"a subject from below":   {"client", "internal/notified/drafting", "client may import only"},
+		"a subject and testbed":  {"internal/intake/importer", "testbed/devnet", "internal/intake may import only"},
+		"a new subject":          {"internal/other/one", "core", "not decided"},
 		"the commands":           {"testbed/demo", "cli/internal/base", "testbed may import only"},
 		"a forwarder":            {"sandbox/audit", "audit", ""},
 		"beside the forwarder":   {"sandbox/fuel", "audit", "sandbox may import only"},
@@ -88,16 +95,25 @@ func TestCoreReachesNoNetwork(t *testing.T) {
 	}
 }
 
-func TestTheFolderProtocolReachesNoCommandLine(t *testing.T) {
+func TestLibrariesUseNoCommandLine(t *testing.T) {
 	for dependency, allowed := range map[string]bool{
-		prefix + "cli/internal/base":          false,
-		"github.com/spf13/cobra":              false,
-		"github.com/spf13/pflag":              false,
-		prefix + "internal/notified/drafting": true,
+		prefix + "cli/internal/base": false,
+		"github.com/spf13/cobra":     false,
+		"github.com/spf13/pflag":     false,
+		prefix + "core/state":        true,
 	} {
-		protocol := listed{ImportPath: prefix + "internal/network/foldersync", Deps: []string{dependency}}
-		if faults := layout(t).check([]listed{protocol}); (len(faults) == 0) != allowed {
-			t.Errorf("%s: got %v, want allowed = %t", dependency, faults, allowed)
+		paths := []string{dependency}
+		for how, library := range map[string]listed{
+			"indirectly":          {Deps: paths},
+			"in a test":           {TestImports: paths},
+			"in an external test": {XTestImports: paths},
+		} {
+			for _, dir := range []string{"internal/text/table", "internal/network/foldersync"} {
+				library.ImportPath = prefix + dir
+				if faults := layout(t).check([]listed{library}); (len(faults) == 0) != allowed {
+					t.Errorf("%s uses %s %s: got %v, want allowed = %t", dir, dependency, how, faults, allowed)
+				}
+			}
 		}
 	}
 }
