@@ -48,11 +48,11 @@ func Unreached(err error) bool {
 
 // Wrap returns a connection on which wait limits the duration of a unary call, and the idle time of a stream.
 func Wrap(connection grpc.ClientConnInterface, address string, wait time.Duration) grpc.ClientConnInterface {
-	return &patient{connection, address, wait}
+	return &timedConn{connection, address, wait}
 }
 
-// patient is a connection on which every call has a timeout.
-type patient struct {
+// timedConn is a connection on which every call has a timeout.
+type timedConn struct {
 	grpc.ClientConnInterface
 	address string
 	wait    time.Duration
@@ -60,7 +60,7 @@ type patient struct {
 
 // attempt is one call. It has two contexts: caller ends on an interruption, and bounded also ends on the timeout.
 type attempt struct {
-	*patient
+	*timedConn
 	caller, bounded context.Context
 	began           time.Time
 }
@@ -93,20 +93,20 @@ func UnreachedBy(e *UnreachedError, err error) error {
 }
 
 // Invoke implements grpc.ClientConnInterface.
-func (p *patient) Invoke(ctx context.Context, method string, request, reply any, options ...grpc.CallOption) error {
-	bounded, cancel := context.WithTimeout(ctx, p.wait)
+func (c *timedConn) Invoke(ctx context.Context, method string, request, reply any, options ...grpc.CallOption) error {
+	bounded, cancel := context.WithTimeout(ctx, c.wait)
 	defer cancel()
-	a := &attempt{p, ctx, bounded, time.Now()}
-	return a.explain(p.ClientConnInterface.Invoke(bounded, method, request, reply, options...))
+	a := &attempt{c, ctx, bounded, time.Now()}
+	return a.explain(c.ClientConnInterface.Invoke(bounded, method, request, reply, options...))
 }
 
 // NewStream implements grpc.ClientConnInterface. The stream's resources are released when ctx ends.
-func (p *patient) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string,
+func (c *timedConn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string,
 	options ...grpc.CallOption) (grpc.ClientStream, error) {
 	bounded, end := context.WithCancel(ctx)
-	s := &patientStream{attempt: attempt{p, ctx, bounded, time.Now()}, quiet: time.AfterFunc(p.wait, end)}
+	s := &timedStream{attempt: attempt{c, ctx, bounded, time.Now()}, quiet: time.AfterFunc(c.wait, end)}
 	var err error
-	s.ClientStream, err = p.ClientConnInterface.NewStream(bounded, desc, method, options...)
+	s.ClientStream, err = c.ClientConnInterface.NewStream(bounded, desc, method, options...)
 	s.quiet.Stop()
 	if err != nil {
 		err = s.explain(err)
@@ -116,26 +116,26 @@ func (p *patient) NewStream(ctx context.Context, desc *grpc.StreamDesc, method s
 	return s, nil
 }
 
-// patientStream is a stream with an idle timeout. Time that the caller spends between messages does not count.
-type patientStream struct {
+// timedStream is a stream with an idle timeout. Time that the caller spends between messages does not count.
+type timedStream struct {
 	grpc.ClientStream
 	attempt
 	quiet *time.Timer
 }
 
 // RecvMsg implements grpc.ClientStream.
-func (s *patientStream) RecvMsg(message any) error {
+func (s *timedStream) RecvMsg(message any) error {
 	defer s.patiently()()
 	return s.explain(s.ClientStream.RecvMsg(message))
 }
 
 // SendMsg implements grpc.ClientStream.
-func (s *patientStream) SendMsg(message any) error {
+func (s *timedStream) SendMsg(message any) error {
 	defer s.patiently()()
 	return s.explain(s.ClientStream.SendMsg(message))
 }
 
-func (s *patientStream) patiently() (done func() bool) {
+func (s *timedStream) patiently() (done func() bool) {
 	s.began = time.Now()
 	s.quiet.Reset(s.wait)
 	return s.quiet.Stop
