@@ -20,6 +20,9 @@ func (s Span) String() string {
 	return fmt.Sprintf("counters %d to %d", s.First, s.Last)
 }
 
+// endsBefore reports whether at least one counter is between s and a later span.
+func (s Span) endsBefore(later Span) bool { return s.Last < later.First && later.First-s.Last > 1 }
+
 // Counters is a set of counters, as ascending spans that neither overlap nor
 // touch.
 type Counters []Span
@@ -29,16 +32,16 @@ func (c Counters) With(s Span) Counters {
 	if s.Last < s.First {
 		return c
 	}
-	if n := len(c); n == 0 || s.First > c[n-1].Last+1 {
+	if n := len(c); n == 0 || c[n-1].endsBefore(s) {
 		return append(c, s)
 	} else if s.First >= c[n-1].First {
 		c[n-1].Last = max(c[n-1].Last, s.Last)
 		return c
 	}
 	// The spans from first up to end overlap or touch s, and merge with it.
-	first := sort.Search(len(c), func(i int) bool { return c[i].Last+1 >= s.First })
+	first := sort.Search(len(c), func(i int) bool { return !c[i].endsBefore(s) })
 	end := first
-	for ; end < len(c) && c[end].First <= s.Last+1; end++ {
+	for ; end < len(c) && !s.endsBefore(c[end]); end++ {
 		s = Span{min(s.First, c[end].First), max(s.Last, c[end].Last)}
 	}
 	return slices.Concat(c[:first], Counters{s}, c[end:])

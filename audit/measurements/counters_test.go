@@ -1,6 +1,7 @@
 package measurements
 
 import (
+	"math"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -49,6 +50,16 @@ func TestCountersAreASet(t *testing.T) {
 		}
 		if got := list(a.Without(b)); !slices.Equal(got, without) {
 			t.Fatalf("%v without %v is %v, want %v", a, b, got, without)
+		}
+	}
+}
+
+func TestCountersMergeUpToTheLargest(t *testing.T) {
+	const largest = math.MaxUint64
+	for _, spans := range [][]Span{{{3, largest}, {5, 6}}, {{5, 6}, {3, largest}}, {{5, largest}, {3, 6}}} {
+		got := Counters{}.With(spans[0]).With(spans[1])
+		if len(got) != 1 || got[0] != (Span{3, largest}) {
+			t.Errorf("%v merged into %v", spans, got)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package completeness_test
 
 import (
 	"bytes"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -95,6 +96,8 @@ func TestS6_ConsecutiveLeavesShowCompleteness(t *testing.T) {
 			{First: 5, Last: 5}}},
 		"beyond the newest":  {file(t, n, "m-1", 4, 9, 4, 5), []completeness.Range{{First: 6, Last: 9}}},
 		"all but the middle": {file(t, n, "m-1", 1, 5, 1, 5), []completeness.Range{{First: 2, Last: 4}}},
+		"up to the largest counter": {file(t, n, "m-1", math.MaxUint64-1, math.MaxUint64),
+			[]completeness.Range{{First: math.MaxUint64 - 1, Last: math.MaxUint64}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := verify(t, n, c.file)

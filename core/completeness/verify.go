@@ -263,7 +263,7 @@ func (v *verifier) measurements() error {
 			return fmt.Errorf("counter %d follows sample %s, but counter %d is sample %s",
 				s.Counter, s.Previous, next-1, before)
 		}
-		v.missing(next, s.Counter)
+		v.missing(next, s.Counter-1)
 		if v.result.Since == "" {
 			v.result.Since = notation.Moment(s.CapturedAtUnixNano)
 		}
@@ -277,14 +277,14 @@ func (v *verifier) measurements() error {
 		}
 		next, before = s.Counter+1, s.Digest
 	}
-	v.missing(next, v.result.Last+1)
+	v.missing(next, v.result.Last)
 	return nil
 }
 
-// missing records the counters in [next, to) as missing.
-func (v *verifier) missing(next, to uint64) {
-	if next < to {
-		v.result.Missing = append(v.result.Missing, Range{next, to - 1})
+// missing records the counters from first to last as missing. Both are included, because last+1 can overflow.
+func (v *verifier) missing(first, last uint64) {
+	if first <= last {
+		v.result.Missing = append(v.result.Missing, Range{first, last})
 	}
 }
 

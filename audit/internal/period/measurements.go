@@ -29,7 +29,8 @@ const pageSize = 1000
 func (l *Ledger) Listed(s Selection) iter.Seq2[Sign, error] {
 	return func(yield func(Sign, error) bool) {
 		next := max(s.First, 1)
-		last := cmp.Or(s.Last, math.MaxInt64)
+		// No ledger has a higher counter, and the bound keeps next from overflowing.
+		last := min(cmp.Or(s.Last, math.MaxInt64), math.MaxInt64)
 		// The pages start small and grow, because many callers stop early.
 		for size := uint64(1); next <= last; size = min(8*size, pageSize) {
 			page, err := l.client.ListMeasurements(l.ctx, &ledgerv1.ListMeasurementsRequest{
