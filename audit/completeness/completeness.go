@@ -50,10 +50,17 @@ const MaxFiles = 4096
 // Of returns the files that cover the span, in ascending order. It returns no
 // files if a check fails; the report then names the check. A span of capture
 // times is extended by the sample before it and the sample after it, if they
-// exist, to prove that nothing is missing at either end. The error is a
-// *reason.Error if the ledger lacks the meter or the span, and otherwise a read
-// error.
+// exist, to prove that nothing is missing at either end. If the ledger has no
+// earlier sample although the meter has signed one, the files list its counter as
+// missing. The error is a *reason.Error if the ledger lacks the meter or the
+// span, and otherwise a read error.
+//
+// A file states counters, not times. Files that verify prove a span of capture
+// times complete only if their last sample was captured at or after its end.
 func Of(ctx context.Context, source audit.Source, o Options) ([][]byte, *audit.Report, error) {
+	if o.Last < o.First {
+		return nil, nil, reason.New(reason.Malformed, "span of counters %d to %d, want ascending ones", o.First, o.Last)
+	}
 	if o.Resume != nil {
 		o.Replica = nil
 	}
@@ -95,6 +102,7 @@ type collector struct {
 	hashes       []digest.Digest
 	certificates []certified // the last few certificates, ascending
 	registration item
+	firstCounter uint64 // of the meter's very first sample
 	rollovers    []item
 	measurements map[uint64]item // by counter
 	before       uint64          // highest counter captured before the period, or 0
@@ -157,6 +165,7 @@ func (c *collector) statement(e *recordv1.Envelope, at item) {
 		m := new(recordv1.MeterRegistration)
 		if record.Decode(e.GetPayload(), record.MaxBytes, m) == nil && m.GetMeterId() == c.Meter {
 			c.registration = at
+			c.firstCounter = m.GetFirstCounter()
 		}
 	case record.TypeMeterKeyRollover:
 		m := new(recordv1.MeterKeyRollover)
@@ -255,9 +264,15 @@ func (c *collector) build(tree certified, prove func(item) (*recordv1.ProvenReco
 		return nil, err
 	}
 	var files [][]byte
-	for ; first <= last; first += completeness.MaxMeasurements {
-		f := &recordv1.Completeness{Certificate: tree.text, FirstCounter: first,
-			LastCounter: min(last, first+completeness.MaxMeasurements-1), Registration: statements[0]}
+	// The loop counts from 0, because a counter after last can overflow.
+	lastOffset := last - first
+	for offset := uint64(0); offset <= lastOffset; offset += completeness.MaxMeasurements {
+		f := &recordv1.Completeness{
+			Certificate:  tree.text,
+			FirstCounter: first + offset,
+			LastCounter:  first + min(lastOffset, offset+completeness.MaxMeasurements-1),
+			Registration: statements[0],
+		}
 		f.Rollovers = keysUpTo(statements[1:], f.GetLastCounter())
 		var items []item
 		for ; len(counters) > 0 && counters[0] <= f.GetLastCounter(); counters = counters[1:] {
@@ -290,7 +305,11 @@ func (c *collector) span(size uint64) (first, last uint64, counters []uint64, er
 		if !inside {
 			return 0, 0, nil, reason.New(reason.NotFound, "meter %s has no certified measurement in this period", c.Meter)
 		}
-		first, last = counters[0], counters[len(counters)-1]
+		first = counters[0]
+		last = counters[len(counters)-1]
+		if first != c.before && first > c.firstCounter {
+			first-- // its sample is not on the ledger, and may belong to the period
+		}
 	}
 	if last-first >= MaxFiles*completeness.MaxMeasurements {
 		return 0, 0, nil, reason.New(reason.TooLarge,

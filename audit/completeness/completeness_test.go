@@ -3,6 +3,8 @@ package completeness
 import (
 	"bytes"
 	"errors"
+	"math"
+	"slices"
 	"testing"
 
 	"github.com/lacre-metrology/lacre/audit"
@@ -150,6 +152,52 @@ func TestS6_AGapAtTheEndOfATimeIsNamed(t *testing.T) {
 	}
 }
 
+// No sample precedes the period, so only the meter's first counter shows that its beginning is incomplete.
+func TestS6_AGapAtTheStartOfATimeIsNamed(t *testing.T) {
+	n := &receipttest.Network{Network: statetest.New(t, statetest.Options{})}
+	n.Network.Approve()
+	m := n.Network.Register("m-1")
+	m.Capture() // never delivered
+	n.NowUnix += 60
+	n.AcceptCaptures(m.Capture())
+
+	r := proveAndJoin(t, n, Options{FromUnixNano: 1})
+	if r.Verdict != receipt.Undecidable || !slices.Equal(r.Missing, []completeness.Range{{First: 1, Last: 1}}) {
+		t.Errorf("got %+v, want counter 1 missing", r)
+	}
+}
+
+func TestTheLargestCountersAreMissing(t *testing.T) {
+	n := ledger(t)
+	for _, want := range []completeness.Range{
+		{First: math.MaxUint64 - 615, Last: math.MaxUint64 - 614},
+		{First: math.MaxUint64, Last: math.MaxUint64},
+		{First: math.MaxUint64 - 1023, Last: math.MaxUint64},
+		{First: math.MaxUint64 - 1024, Last: math.MaxUint64},
+	} {
+		r := proveAndJoin(t, n, Options{First: want.First, Last: want.Last})
+		if r.Verdict != receipt.Undecidable || !slices.Equal(r.Missing, []completeness.Range{want}) {
+			t.Errorf("got %+v, want counters %s missing", r, want)
+		}
+	}
+}
+
+// proveAndJoin builds the files for a span of meter m-1, and verifies them together.
+func proveAndJoin(t *testing.T, n *receipttest.Network, o Options) *completeness.Result {
+	t.Helper()
+	o.Trust = n.Trust()
+	o.Meter = "m-1"
+	files, _, err := Of(t.Context(), audittest.Copy(n.Network, 100, nil), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var results []*completeness.Result
+	for _, file := range files {
+		results = append(results, completeness.Verify(file, o.Trust))
+	}
+	return completeness.Join(results)
+}
+
 func TestCollectedFileIsNoneOfWhatDoesNotHold(t *testing.T) {
 	n := ledger(t)
 	o := Options{Trust: n.Trust(), Meter: "m-1", First: 1, Last: 4}
@@ -170,6 +218,7 @@ func TestCollectedFileIsNoneOfWhatDoesNotHold(t *testing.T) {
 	for want, change := range map[reason.Reason]func(*Options){
 		reason.UnknownMeter: func(o *Options) { o.Meter = "m-9" },
 		reason.NotFound:     func(o *Options) { o.First, o.FromUnixNano = 0, 1<<62 },
+		reason.Malformed:    func(o *Options) { o.First = math.MaxUint64 },
 		reason.TooLarge:     func(o *Options) { o.Last = MaxFiles*completeness.MaxMeasurements + 1 },
 	} {
 		other := o

@@ -25,11 +25,12 @@ func fetch(ctx context.Context, l *period.Ledger, o Options) ([][]byte, error) {
 	}
 	if meter != nil {
 		c.registration.index = meter.GetRegistrationIndex()
+		c.firstCounter = state.FirstCounter(meter)
 		for _, key := range meter.GetKeys()[1:] {
 			c.rollovers = append(c.rollovers, item{index: key.GetIndex()})
 		}
 		l.Progress = c.Progress
-		if err := c.list(l, state.FirstCounter(meter)); err != nil {
+		if err := c.list(l); err != nil {
 			return nil, err
 		}
 		if err := c.searchMissing(l); err != nil {
@@ -57,8 +58,8 @@ func fetch(ctx context.Context, l *period.Ledger, o Options) ([][]byte, error) {
 	})
 }
 
-// list collects the measurements of the span. firstCounter is the counter of the meter's very first sample.
-func (c *collector) list(l *period.Ledger, firstCounter uint64) error {
+// list collects the measurements of the span.
+func (c *collector) list(l *period.Ledger) error {
 	selected := period.Selection{Meter: c.Meter, First: c.First, Last: c.Last}
 	if c.First == 0 {
 		selected = period.Selection{Meter: c.Meter, FromUnixNano: c.FromUnixNano}
@@ -84,7 +85,7 @@ func (c *collector) list(l *period.Ledger, firstCounter uint64) error {
 		return err
 	}
 	c.take(before)
-	if c.after > 0 && (c.before > 0 || lowest == firstCounter) {
+	if c.after > 0 && (c.before > 0 || lowest == c.firstCounter) {
 		return nil
 	}
 	// Without a sample on each side, only the period's blocks can prove that the replica omitted nothing at
