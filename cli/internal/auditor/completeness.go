@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -52,8 +53,10 @@ only after all blocks that could contain it have been searched.
 --from and --until are either two counters, both inclusive, or two times on the
 meter's clock, with --until exclusive. With times, the file also contains the
 samples just before and after the period, to prove that nothing is missing at
-either end. A file holds at most 1,024 counters; a longer period is written to
-FILE.1, FILE.2 and so on.
+either end. A period is open if it has not ended, or if no later sample closes
+it. An open period is not complete: the file is written, but it proves only its
+counters, and --json gives the reason in "open". A file holds at most 1,024
+counters; a longer period is written to FILE.1, FILE.2 and so on.
 
 The times are capture times. Intervals and charging sessions are captured when
 they are signed or imported, which can be much later. To prove the intervals of
@@ -64,7 +67,8 @@ replayed. --state FILE saves the replay state, and --resume then replays only
 newer blocks. Do not share the state file with other commands.
 
 Exit code: 0 if complete; 1 if the ledger is invalid; 2 if counters are
-missing, no block is certified, or the ledger ends under replaced keys.`,
+missing, the period is open, no block is certified, or the ledger ends under
+replaced keys.`,
 		Example: `  lacre completeness prove my-meter --from 1 --until 500 --out my-meter.complete
   lacre completeness prove my-meter --from 2026-01-01 --until 2026-01-02 --ledger nodes/replica-authority/data --trust trust --out day.complete`,
 		Args: base.Exactly(1),
@@ -169,31 +173,59 @@ func runCompleteness(ctx context.Context, a *base.App, r *completenessRun, meter
 	return a.Both(judged(a, &r.Trust, results, measured, r.last), a.KeepState(r.State, report.State))
 }
 
-// judged prints the combined result of the files of one period and returns its exit status. end is the value of
-// --until, or zero if the command has no such flag.
+// completenessReport is the JSON output of "completeness prove" and "completeness verify".
+type completenessReport struct {
+	*completeness.Result
+	// Open lists the reasons why the period may have samples after the last counter.
+	Open []string `json:"open,omitempty"`
+}
+
+// judgeCompleteness combines the results of the files of one period. end is the value of --until, or zero if the
+// command has no such flag.
+func judgeCompleteness(results []*completeness.Result, end bound, now time.Time) completenessReport {
+	r := completenessReport{Result: completeness.Join(results)}
+	if r.Verdict != receipt.Refuted && end.unixNano != 0 {
+		r.Open = whyOpen(r.Result, time.Unix(0, end.unixNano), now)
+	}
+	if r.Verdict == receipt.Verified && len(r.Open) > 0 {
+		r.Verdict = receipt.Undecidable
+		r.Conclusion = fmt.Sprintf("open period: %s; only counters %d to %d are proven", strings.Join(r.Open, ", and "),
+			r.First, r.Last)
+	}
+	r.Verdict, r.Conclusion = ledgerblocks.Qualify(r.Verdict, r.Conclusion, r.Unconfirmed)
+	return r
+}
+
+// judged prints the combined result of the files of one period and returns its exit status. end is as in
+// judgeCompleteness.
 func judged(a *base.App, trust *base.TrustFlags, results []*completeness.Result, measured measuredTimes,
 	end bound) error {
-	result := completeness.Join(results)
-	result.Verdict, result.Conclusion = ledgerblocks.Qualify(result.Verdict, result.Conclusion, result.Unconfirmed)
-	if result.Verdict != receipt.Refuted {
+	report := judgeCompleteness(results, end, time.Now())
+	if report.Verdict != receipt.Refuted {
 		measured.sayNote(a)
 	}
-	s := summariseCompleteness(result)
-	warning := openEndWarning(result, end, time.Now())
-	s.Warn(warning)
-	if warning != "" && end.unixNano != 0 {
-		s.Verdict = fmt.Sprintf("OPEN PERIOD: proven complete only from counter %d to %d", result.First, result.Last)
+
+	s := summariseCompleteness(report.Result)
+	if report.Verdict == receipt.Verified && end == (bound{}) {
+		s.Warn(fmt.Sprintf("nothing is proven after %s; if your period ends later, it may have more samples",
+			toSeconds(report.Until)))
+	}
+	if len(report.Open) > 0 {
+		if len(report.Missing) == 0 {
+			s.Verdict = "OPEN PERIOD: completeness is not proven"
+		}
+		s.Warn(openPeriodRemedy)
 		if !a.Brief() {
-			a.Say("warning: %s", warning)
+			a.Say("warning: %s", openPeriodRemedy)
 		}
 	}
 	if trust.Source() == "" {
 		s.Next = []string{"give the network's trust bundle with --trust FILE or " + base.TrustVariable}
 	}
-	if err := printResult(a, trust, result, result.String(), s); err != nil {
+	if err := printResult(a, trust, report, report.String(), s); err != nil {
 		return err
 	}
-	return base.Exit(base.ExitOf(result.Verdict))
+	return base.Exit(base.ExitOf(report.Verdict))
 }
 
 // completeForm recognises a completeness file.
@@ -208,6 +240,10 @@ func newCompletenessVerify(a *base.App) *cobra.Command {
 		Long: `Verifies the certificate, every inclusion proof and signature, and the link from
 each sample to the previous one. Only the files and the trust bundle are needed.
 Several files, given in any order, are verified as one period.
+
+A file states counters, not times. It proves a period of time complete only if
+its last sample was captured at or after the period's end, and its first sample
+was captured before the period or is the meter's first.
 
 Exit code: 0 if complete; 1 if refuted; 2 if counters are missing, no trust
 bundle was given, or the keys that signed a file have been replaced.`,

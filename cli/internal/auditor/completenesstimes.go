@@ -22,23 +22,22 @@ func emptyPeriodRemedy(o collect.Options) string {
 		o.Meter, notation.Moment(o.FromUnixNano), notation.Moment(o.UntilUnixNano))
 }
 
-// openEndWarning returns a warning if a verified result may stop before the end of the user's period, or else "". Only
-// a sample at or after that end closes the period. end is zero if it is unknown.
-func openEndWarning(r *completeness.Result, end bound, now time.Time) string {
-	if r.Verdict != receipt.Verified || end.counter > 0 {
-		return ""
+// openPeriodRemedy is the remedy for an open period.
+const openPeriodRemedy = "the period is open; prove it again after its end, once the meter has delivered a later " +
+	"sample, or give counters instead of times"
+
+// whyOpen returns the reasons why a period may have samples after those of r. Only a sample that was captured at or
+// after the period's end closes it, so a result without a capture time is open.
+func whyOpen(r *completeness.Result, end, now time.Time) []string {
+	var reasons []string
+	if end.After(now) {
+		reasons = append(reasons, "the period has not ended")
 	}
-	limit := "nothing is proven after " + toSeconds(r.Until)
 	lastCapture, err := time.Parse(time.RFC3339, r.Until)
-	switch {
-	case end.unixNano == 0:
-		return limit + "; if your period ends later, it may have more samples"
-	case end.unixNano > now.UnixNano():
-		return "the period has not ended, and " + limit + "; prove it again after its end"
-	case err != nil || lastCapture.UnixNano() < end.unixNano:
-		return "no later sample closes the period, so " + limit
+	if err != nil || lastCapture.Before(end) {
+		reasons = append(reasons, "no later sample closes the period")
 	}
-	return ""
+	return reasons
 }
 
 // measuredTimes bounds the intervals or charging sessions in completeness files. It is empty if they have none.

@@ -2,6 +2,7 @@ package auditor
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -90,17 +91,24 @@ func TestAWideAccountOmitsTheOrganisations(t *testing.T) {
 
 func TestOnlyALaterSampleClosesAPeriod(t *testing.T) {
 	last := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	result := &completeness.Result{Verdict: receipt.Verified, Until: last.Format(time.RFC3339)}
-	for end, want := range map[bound]string{
-		{}:                              "if your period ends later",
-		{counter: 3}:                    "",
-		{unixNano: last.UnixNano()}:     "",
-		{unixNano: last.UnixNano() + 1}: "no later sample",
-		{unixNano: last.Add(time.Hour).UnixNano()}: "has not ended",
+	const notEnded, notClosed = "the period has not ended", "no later sample closes the period"
+	for name, c := range map[string]struct {
+		end  bound
+		now  time.Time
+		want []string
+	}{
+		"no period":               {bound{}, last, nil},
+		"counters":                {bound{counter: 3}, last, nil},
+		"a sample at the end":     {bound{unixNano: last.UnixNano()}, last, nil},
+		"a sample just before":    {bound{unixNano: last.UnixNano() + 1}, last.Add(time.Hour), []string{notClosed}},
+		"an end in the future":    {bound{unixNano: last.UnixNano() + 1}, last, []string{notEnded, notClosed}},
+		"a meter's clock is fast": {bound{unixNano: last.UnixNano()}, last.Add(-time.Second), []string{notEnded}},
 	} {
-		got := openEndWarning(result, end, last.Add(time.Minute))
-		if !strings.Contains(got, want) || want == "" && got != "" {
-			t.Errorf("until %s: got %q, want %q", &end, got, want)
+		file := &completeness.Result{Verdict: receipt.Verified, Until: last.Format(time.RFC3339)}
+		got := judgeCompleteness([]*completeness.Result{file}, c.end, c.now)
+		verified := got.Verdict == receipt.Verified
+		if !slices.Equal(got.Open, c.want) || verified != (c.want == nil) {
+			t.Errorf("%s: %s, open %q; want open %q", name, got.Verdict, got.Open, c.want)
 		}
 	}
 }
