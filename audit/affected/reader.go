@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/account"
+	"github.com/lacre-metrology/lacre/audit/internal/canaries"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -80,6 +81,7 @@ type Reader struct {
 
 // Reader returns a Reader for the measurements in s.
 func (s *Scope) Reader(client ledgerv1.LedgerServiceClient, o Options) *Reader {
+	client = canaries.SourceOf(client) // the readers of all parts share one proof of the tests
 	r := &Reader{scope: s, client: client, Options: o, have: make([]measurements.Counters, len(s.Parts)),
 		of: map[string][]int{}, usable: make([][]measurements.Place, len(s.Parts)),
 		Total: Total{CertifiedHeight: s.CertifiedHeight, AsOf: s.AsOf, Missing: []Gap{}, Open: []Gap{}}}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/audit/internal/billing"
-	"github.com/lacre-metrology/lacre/audit/internal/canaries"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
@@ -118,16 +117,16 @@ type passMeter struct {
 
 // newPass proves the newest register, and reads the canary tests up to it.
 func newPass(ctx context.Context, l Ledger, o *billing.Options) (*pass, error) {
-	tests, register, err := canaries.Prove(ctx, l.Client, l.Trust)
-	if errors.Is(err, follower.ErrNoRegister) {
-		return nil, fmt.Errorf("billing all meters needs record version 5; "+
-			"until then, bill each meter by its name: %w", err)
+	if err := l.readTests(ctx); err != nil {
+		return nil, err
 	}
+	register, err := l.tests.Register()
 	if err != nil {
 		return nil, err
 	}
-	if err := l.useTests(tests); err != nil {
-		return nil, err
+	if !register.OnDemand() {
+		return nil, fmt.Errorf("billing all meters needs record version 5; "+
+			"until then, bill each meter by its name: %w", follower.ErrNoRegister)
 	}
 	p := &pass{
 		ledger:   l,
@@ -229,7 +228,7 @@ func (p *pass) addMeasurement(leaf []byte, risk billing.CanaryRisk) error {
 		m.cover(billed.From, found.Sample.CapturedAtUnixNano+1)
 		m.recordCaveats(found)
 		m.CanaryRisk = max(m.CanaryRisk, risk)
-		billedCanary = p.ledger.Reveals.Tested(id, found.Sample.Counter)
+		billedCanary = p.ledger.tests.Tested(id, found.Sample.Counter)
 	}
 	if billedCanary || m.Size() > maxMeterSize {
 		m.needsReceipts = true

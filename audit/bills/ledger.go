@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"slices"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -75,33 +76,22 @@ type Ledger struct {
 	Trust  *trust.Bundle
 	// Caller is the SHA-256 of the TLS public key with which Client connects, or zero if it has none.
 	Caller digest.Digest
-	// Reveals holds reveals of canary tests, for a replica that cannot prove them. It may be nil.
+	// Reveals holds further reveals of canary tests. It may be nil, because the ledger's reveals are always proven.
 	Reveals *objections.Index
 	// Progress, if set, is called with the number of counters or blocks that were read, and their total.
 	Progress func(done, total uint64)
 
-	tests *canaries.List // nil until useTests is called
+	tests *canaries.List // nil until readTests is called
 }
 
-// useTests makes the canary tests of list apply to all measurements that l reads.
-func (l *Ledger) useTests(list *canaries.List) (err error) {
-	l.tests = list
-	if l.Reveals == nil || len(list.Reveals) > 0 {
-		l.Reveals, err = objections.Of(list.Reveals)
-	}
-	return err
-}
-
-// readTests reads the ledger's canary tests, unless l has them.
-func (l *Ledger) readTests(ctx context.Context) error {
+// readTests reads the ledger's canary tests, unless l has them. All readers of l then share their proof.
+func (l *Ledger) readTests(ctx context.Context) (err error) {
 	if l.tests != nil {
 		return nil
 	}
-	list, err := canaries.Read(ctx, l.Client, l.Trust)
-	if err != nil {
-		return err
-	}
-	return l.useTests(list)
+	l.Client = canaries.SourceOf(l.Client)
+	l.tests, err = canaries.Read(ctx, l.Client, l.Trust)
+	return err
 }
 
 // Read returns one bill for meters that replaced one another, in any order. It verifies the receipt of every
@@ -165,7 +155,10 @@ func (l Ledger) selectedRows(ctx context.Context, o measurements.Options) iter.S
 	o.Trust = l.Trust
 	o.Progress = l.Progress
 	o.RequireSettled = true
-	o.Reveals = l.Reveals.Reveals(o.Meter)
+	o.Reveals = l.tests.Reveals(o.Meter)
+	if l.Reveals != nil {
+		o.Reveals = slices.Concat(o.Reveals, l.Reveals.Reveals(o.Meter))
+	}
 	return func(yield func(billing.Row, error) bool) {
 		reader := measurements.New(l.Client, o)
 		for row, err := range reader.Rows(ctx) {

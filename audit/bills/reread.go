@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/lacre-metrology/lacre/audit/internal/billing"
+	"github.com/lacre-metrology/lacre/audit/internal/canaries"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
@@ -21,7 +22,8 @@ func (p *pass) billFromReceipts(
 ) (*billing.Bill, error) {
 	p.summary.Reread++
 	ledger := p.ledger
-	ledger.Client = currentBundles{LedgerServiceClient: ledger.Client, minTreeSize: p.register.Head().Size}
+	current := currentBundles{LedgerServiceClient: ledger.Client, minTreeSize: p.register.Head().Size}
+	ledger.Client = canaries.SourceOf(ledger.Client).With(current)
 	source, err := ledger.openSource(ctx, id)
 	if err != nil {
 		return nil, err

@@ -133,7 +133,12 @@ func byIndex(a, b receipt.Stated) int { return cmp.Compare(a.Index, b.Index) }
 
 // reveals returns the reveals of canary tests up to a height, in order.
 func (c *Chronicle) reveals(height uint64) []receipt.Stated {
-	return slices.DeleteFunc(c.OnAny(height, allCanaries), func(st receipt.Stated) bool {
+	return onlyReveals(c.OnAny(height, allCanaries))
+}
+
+// onlyReveals removes all statements but the reveals of canary tests from a list.
+func onlyReveals(statements []receipt.Stated) []receipt.Stated {
+	return slices.DeleteFunc(statements, func(st receipt.Stated) bool {
 		return st.Envelope.PayloadType != record.TypeCanaryReveal
 	})
 }

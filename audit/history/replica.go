@@ -116,17 +116,24 @@ func checkCurrent(bundle *trust.Bundle, ledger *follower.Snapshot) error {
 	return fmt.Errorf("%w: %w; ask a replica that is up to date", ErrUndecided, trust.ErrReplaced)
 }
 
-// Reveals returns all reveals of canary tests, in order. The register proves that none is missing. If the replica
-// cannot prove the register, Reveals returns nothing, because it would have to replay the ledger.
-func (r Replica) Reveals(ctx context.Context, bundle *trust.Bundle) ([]receipt.Stated, error) {
+// Canaries returns all commitments and reveals of canary tests, in order, and the state at the block up to which none
+// is missing. If the replica does not prove the register, Canaries replays the ledger.
+//
+// The replica chooses that block. A caller that assesses a measurement must check that the block is at least as new as
+// its other statements, and that its signers have not been replaced (rule B6).
+func (r Replica) Canaries(ctx context.Context, bundle *trust.Bundle) ([]receipt.Stated, *follower.Snapshot, error) {
 	c := NewChronicle(NoRecord, allCanaries)
-	ledger, err := r.open(ctx, bundle, func(id digest.Digest) (*follower.Snapshot, error) { return r.prove(ctx, id, c) })
-	if errors.Is(err, follower.ErrNoRegister) {
-		return nil, nil
-	} else if err != nil {
-		return nil, err
+	ledger, err := r.trusted(ctx, bundle, c)
+	if err != nil {
+		return nil, nil, err
 	}
-	return c.reveals(ledger.Head().Height), nil
+	return c.On(allCanaries, ledger.Head().Height), ledger, nil
+}
+
+// Reveals is like Canaries, but returns only the reveals.
+func (r Replica) Reveals(ctx context.Context, bundle *trust.Bundle) ([]receipt.Stated, error) {
+	statements, _, err := r.Canaries(ctx, bundle)
+	return onlyReveals(statements), err
 }
 
 // trusted is like Current for the network of a trust bundle, which must accept the newest certificate.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 	"time"
 
 	_ "github.com/lacre-metrology/lacre/algorithms/all" // importers rely on the whole registry of instruments
@@ -100,6 +101,7 @@ var ErrIntervals = errors.New("the meter is an interval meter: use \"lacre meter
 func ReadBill(ctx context.Context, client ledgerv1.LedgerServiceClient, o Options, values []string) (*Bill, error) {
 	period := billing.Options{FromUnixNano: o.FromUnixNano, UntilUnixNano: o.UntilUnixNano, Zone: o.Zone, Values: values}
 	o.FromUnixNano, o.RequireSettled = 0, true
+	client = canaries.SourceOf(client)
 	var first *Row
 	reader := New(client, Options{Trust: o.Trust, Meter: o.Meter, RequireSettled: true})
 	for row, err := range reader.Rows(ctx) {
@@ -126,9 +128,7 @@ func ReadBill(ctx context.Context, client ledgerv1.LedgerServiceClient, o Option
 		return nil, err
 	}
 	r.tests = tests
-	if len(tests.Reveals) > 0 {
-		r.options.Reveals = tests.Reveals
-	}
+	r.options.Reveals = slices.Concat(o.Reveals, tests.Reveals(o.Meter))
 
 	b, err := r.bill(ctx, period)
 	if none, ok := errors.AsType[*billing.NoRegisterError](err); ok {

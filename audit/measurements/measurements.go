@@ -11,12 +11,14 @@
 //     duplicate, has the wrong meter or counter, or is outside the span.
 //   - A receipt whose signers have been replaced counts only if today's ledger begins with its tree (rule B6). If the
 //     whole source ends under replaced keys, as an old archive does, its rows are unsettled.
+//   - The Reader proves the list of all canary tests up to the time of each assessment, so a replica cannot hide a
+//     reveal.
 //   - No row is returned twice, and rows that arrive late are not skipped.
 //
 // Known limitations: a replica can omit rows. They appear as missing counters, like samples that never reached the
 // ledger, and only a replay of the ledger distinguishes the two (package audit/completeness). A replica can also
 // serve an older certified ledger. If it sends no register proof, it can name an older version of the national table,
-// which a receipt cannot reveal either (rule S6). It can omit the reveal of a canary test, unless Options has it.
+// which a receipt cannot reveal either (rule S6).
 package measurements
 
 import (
@@ -30,6 +32,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/lacre-metrology/lacre/audit/internal/canaries"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/sample"
@@ -52,8 +55,8 @@ type Options struct {
 	// Start is when the caller began to read. Whole uses it to distinguish in-flight counters from
 	// missing ones.
 	Start Start
-	// Reveals holds verified reveals of canary tests, such as those from history.Replica.Reveals. Without them, a
-	// canary is recognised only if the replica mentions its reveal.
+	// Reveals holds further verified reveals of canary tests. It may be nil, because the Reader proves the ledger's
+	// reveals itself.
 	Reveals []receipt.Stated
 	// Unconfirmed, if set, is called with a notice if the source ends under replaced keys (rule B6). Otherwise Whole,
 	// Conclude and Recheck fail on such a source.
@@ -115,6 +118,7 @@ const pageSize = 500
 // use.
 type Reader struct {
 	client   ledgerv1.LedgerServiceClient
+	tests    *canaries.Source
 	options  Options
 	verifier receipt.Verifier
 	settler  blocks.Settler
@@ -124,7 +128,8 @@ type Reader struct {
 
 // New returns a Reader.
 func New(client ledgerv1.LedgerServiceClient, o Options) *Reader {
-	return &Reader{client: client, options: o, have: slices.Clone(o.Have), read: slices.Clone(o.Have),
+	return &Reader{client: client, tests: canaries.SourceOf(client), options: o,
+		have: slices.Clone(o.Have), read: slices.Clone(o.Have),
 		verifier: receipt.Verifier{Trust: o.Trust,
 			TrustMayBeOld: true, Certificates: new(tlog.Certificates), Brief: true}}
 }
@@ -141,8 +146,8 @@ func (r *Reader) Extend(bundle *trust.Bundle) {
 // the replica's.
 func (r *Reader) Rows(ctx context.Context) iter.Seq2[*Row, error] {
 	return func(yield func(*Row, error) bool) {
-		// The meter's module or parameters may have changed since the last call.
-		meter, figures, err := r.figures(ctx)
+		figures := r.newInterpreter() // there may be new statements since the last call
+		meter, err := r.client.GetMeter(ctx, &ledgerv1.GetMeterRequest{MeterId: r.options.Meter})
 		if err != nil {
 			yield(nil, err)
 			return
@@ -160,20 +165,9 @@ func (r *Reader) Rows(ctx context.Context) iter.Seq2[*Row, error] {
 	}
 }
 
-// figures returns the meter's counters, and a new interpreter of its measurements.
-func (r *Reader) figures(ctx context.Context) (*ledgerv1.GetMeterResponse, *receipt.Reader, error) {
-	meter, err := r.client.GetMeter(ctx, &ledgerv1.GetMeterRequest{MeterId: r.options.Meter, WithCanaries: true})
-	var tested Counters
-	for _, span := range meter.GetCanaryCounters() {
-		tested = tested.With(Span{span.GetFirst(), span.GetLast()})
-	}
-	return meter, &receipt.Reader{Verifier: r.verifier, BundleWithRegister: r.bundle, Reveals: r.options.Reveals,
-		MayBeCanary: func(counter uint64) bool { return Counters{{counter, counter}}.Without(tested).Count() == 0 }}, err
-}
-
 // span yields the rows in a range of counters. It returns false if iteration
 // must stop.
-func (r *Reader) span(ctx context.Context, wanted Span, newest uint64, figures *receipt.Reader,
+func (r *Reader) span(ctx context.Context, wanted Span, newest uint64, figures *interpreter,
 	yield func(*Row, error) bool) bool {
 	request := &ledgerv1.ListMeasuredValuesRequest{MeterId: r.options.Meter,
 		FromCounter: wanted.First, UntilCounter: wanted.Last,
@@ -213,7 +207,7 @@ func (r *Reader) span(ctx context.Context, wanted Span, newest uint64, figures *
 
 // row verifies a listed measurement and converts it to a Row.
 func (r *Reader) row(ctx context.Context, listed *ledgerv1.MeasuredValues, wanted Span,
-	figures *receipt.Reader) (*Row, error) {
+	figures *interpreter) (*Row, error) {
 	certified, err := r.certified(listed.GetCounter(), listed.GetReceipt())
 	if err != nil {
 		return nil, err
@@ -228,7 +222,7 @@ func (r *Reader) row(ctx context.Context, listed *ledgerv1.MeasuredValues, wante
 	case captured < r.options.FromUnixNano, r.options.UntilUnixNano != 0 && captured >= r.options.UntilUnixNano:
 		return refuted("it was captured %s, outside the requested period", notation.Moment(captured))
 	}
-	reading, err := figures.Read(ctx, certified.Measurement, certified.Proof.Index,
+	reading, err := figures.read(ctx, certified.Measurement, certified.Proof.Index,
 		listed.GetConsidered().GetTableVersion())
 	if err == nil && !reading.Assessment.Unsettled() {
 		err = r.settle(ctx, counter, certified.Proof.Certificate, nil)
@@ -293,14 +287,6 @@ func (r *Reader) settle(ctx context.Context, counter uint64, c *tlog.Certificate
 		return &RowError{counter, receipt.Undecidable, err.Error()}
 	}
 	return err
-}
-
-func (r *Reader) bundle(ctx context.Context, m *receipt.Measurement) (bundle, registerProof []byte, err error) {
-	response, err := r.client.GetBundle(ctx,
-		&ledgerv1.GetBundleRequest{WithoutRawVector: true, WithStanding: true, WithCorrections: true,
-			WithRegisterProof: true,
-			Measurement:       &ledgerv1.MeasurementKey{MeterId: m.Sample.MeterID, Counter: m.Sample.Counter}})
-	return response.GetBundle(), response.GetRegisterProof(), err
 }
 
 // durationNano returns the duration of a raw vector, counting one sampling interval per sample.

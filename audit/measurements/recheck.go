@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 )
 
@@ -34,10 +35,7 @@ func (r *Reader) Recheck(ctx context.Context, places []Place) ([]Stale, error) {
 	if len(places) == 0 {
 		return nil, nil
 	}
-	_, figures, err := r.figures(ctx)
-	if err != nil {
-		return nil, err
-	}
+	figures := r.newInterpreter()
 	var stale []Stale
 	for len(places) > 0 {
 		first, n, err := whole.sameParameters(ctx, places, figures)
@@ -79,7 +77,7 @@ func (r *Reader) Recheck(ctx context.Context, places []Place) ([]Stale, error) {
 
 // sameParameters returns the row for the first element of places, and the number of elements that were computed with
 // the same parameters as that row. It uses binary search, because parameter versions ascend with the counters.
-func (r *Reader) sameParameters(ctx context.Context, places []Place, figures *receipt.Reader) (*Row, int, error) {
+func (r *Reader) sameParameters(ctx context.Context, places []Place, figures *interpreter) (*Row, int, error) {
 	first, err := r.one(ctx, places[0].Counter, figures)
 	if err != nil {
 		return nil, 0, err
@@ -100,7 +98,7 @@ func (r *Reader) sameParameters(ctx context.Context, places []Place, figures *re
 }
 
 // one returns the verified row of a counter.
-func (r *Reader) one(ctx context.Context, counter uint64, figures *receipt.Reader) (row *Row, err error) {
+func (r *Reader) one(ctx context.Context, counter uint64, figures *interpreter) (row *Row, err error) {
 	r.span(ctx, Span{counter, counter}, counter, figures, func(found *Row, failed error) bool {
 		row, err = found, failed
 		return false
@@ -114,9 +112,14 @@ func (r *Reader) one(ctx context.Context, counter uint64, figures *receipt.Reade
 // reassess returns the assessments, by counter, of a file's rows that have a value and were computed with the same
 // parameters as the given row. It omits those that are still usable.
 func (r *Reader) reassess(ctx context.Context, like *Row, places []Place,
-	figures *receipt.Reader) (found map[uint64]receipt.Assessment, err error) {
+	figures *interpreter) (found map[uint64]receipt.Assessment, err error) {
 	m := like.Measurement
-	set, err := receipt.NewObjectionSet(m.Sample.MeterID, m.Claim.Algorithm, cmp.Or(like.Lives, new(receipt.Lives)))
+	lives := cmp.Or(like.Lives, new(receipt.Lives))
+	reveals, err := objections.Of(lives.Reveals)
+	if err != nil {
+		return nil, err
+	}
+	set, err := receipt.NewObjectionSet(m.Sample.MeterID, m.Claim.Algorithm, lives)
 	if err != nil {
 		return nil, err
 	}
@@ -134,7 +137,7 @@ func (r *Reader) reassess(ctx context.Context, like *Row, places []Place,
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("counter %d in the file: %w", p.Counter, err)
-		case periods || p.uncertain || p.unconsidered && namesTable || figures.MayBeCanary(p.Counter):
+		case periods, p.uncertain, p.unconsidered && namesTable, reveals.Tested(m.Sample.MeterID, p.Counter):
 			again = again.With(Span{p.Counter, p.Counter})
 		default:
 			note(p.Counter, receipt.Assess(receipt.Facts{Verdict: receipt.Verified,

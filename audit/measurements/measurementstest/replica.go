@@ -190,6 +190,12 @@ func (r *Replica) GetRecord(_ context.Context, request *ledgerv1.GetRecordReques
 		Certificate: r.N.Newest().Text()}, nil
 }
 
+// StreamBlocks implements ledgerv1.LedgerServiceClient.
+func (r *Replica) StreamBlocks(ctx context.Context, request *ledgerv1.StreamBlocksRequest,
+	_ ...grpc.CallOption) (grpc.ServerStreamingClient[ledgerv1.StreamBlocksResponse], error) {
+	return (&blockstest.Replica{Network: r.N.Network}).StreamBlocks(ctx, request)
+}
+
 // errEarlierBuild is the answer of a replica that predates proofs of the register.
 var errEarlierBuild = status.Error(codes.Unimplemented, "unknown method")
 
