@@ -50,6 +50,13 @@ func At(client ledgerv1.LedgerServiceClient, head state.BlockRef) *Ledger {
 	return &Ledger{Head: head, client: client}
 }
 
+// Through returns the same ledger, read through another client.
+func (l *Ledger) Through(client ledgerv1.LedgerServiceClient) *Ledger {
+	other := *l
+	other.client = client
+	return &other
+}
+
 // Open returns the ledger up to a replica's newest checkpoint, which the trust bundle must accept.
 func Open(ctx context.Context, client ledgerv1.LedgerServiceClient, trust tlog.Checker) (*Ledger, error) {
 	newest, err := client.GetCheckpoint(ctx, &ledgerv1.GetCheckpointRequest{})

@@ -116,6 +116,9 @@ func (o *Order) Current() (name string) {
 	return name
 }
 
+// Prefer makes a replica the one that is asked first.
+func (o *Order) Prefer(name string) { o.locked(func() { o.current = name }) }
+
 func (o *Order) locked(f func()) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
