@@ -2,6 +2,7 @@
 // the replica's answers may be believed.
 //
 // A [Network] has what a reader has verified so far. [Network.Open] takes the reader's [Need] and returns a [View].
+// A reader that compares the replicas calls [Network.Checkpoints], and a service with a follower calls [Follow].
 //
 // Source: docs/reference/present.md; docs/architecture.md, rules B6, C2 and C8.
 //

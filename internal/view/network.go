@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -47,6 +46,10 @@ type Config struct {
 	Trust     *trust.Bundle // the pinned bundle; may be nil
 	NetworkID digest.Digest // may be zero
 	Cache     string        // a directory for replays, as in history.Replica; may be empty
+
+	// Known, if not nil, returns the newest configuration that the reader has verified by other means, or zero. No
+	// history that lacks it is adopted. It is called concurrently.
+	Known func() digest.Digest
 }
 
 // Network is what a reader has verified about a network. It is safe for concurrent use.
@@ -65,6 +68,7 @@ type knowledge struct {
 	trust   *trust.Bundle       // nil if there is neither a pinned bundle nor a history
 	history *governance.History // nil until a replica has proven one
 	change  tlog.Checkpoint     // the tree with which the newest configuration was certified
+	changed time.Time           // the time of that certificate
 	floor   uint64              // the largest tree size that was opened under the newest configuration
 }
 
@@ -113,12 +117,35 @@ func (n *Network) fetch(ctx context.Context, client ledgerv1.LedgerServiceClient
 	case err != nil:
 		return knowledge{}, err
 	}
+	if err := n.checkKnown(history); err != nil {
+		return knowledge{}, err
+	}
 	all := listed.GetConfigurations()
 	certificate, err := tlog.ParseCertificate(all[len(all)-1].GetCertificate())
 	if err != nil {
 		return knowledge{}, err
 	}
-	return knowledge{trust: history.Trust, history: history, change: certificate.Checkpoint}, nil
+	changed := time.Unix(0, certificate.MedianTimeUnixNano())
+	return knowledge{trust: history.Trust, history: history, change: certificate.Checkpoint, changed: changed}, nil
+}
+
+// checkKnown returns an error if a history lacks the configuration of Config.Known.
+func (n *Network) checkKnown(offered *governance.History) error {
+	if n.config.Known == nil {
+		return nil
+	}
+	known := n.config.Known()
+	if known == digest.Zero {
+		return nil
+	}
+	switch relation, _ := recoveries.CompareNewest(known, offered); relation {
+	case recoveries.Parted:
+		return fmt.Errorf("%w: it lacks configuration %s", ErrDropped, known.Short())
+	case recoveries.Shorter:
+		return Behind("it lacks configuration %s", known.Short())
+	case recoveries.Same, recoveries.Longer:
+	}
+	return nil
 }
 
 func (n *Network) verify(listed *recordv1.ConfigurationHistory) (*governance.History, error) {
@@ -177,9 +204,7 @@ func (n *Network) adopt(offered knowledge) error {
 
 // has reports whether a configuration is one of the verified ones.
 func (k knowledge) has(config digest.Digest) bool {
-	return k.history != nil && slices.ContainsFunc(k.history.Configurations, func(c governance.Configuration) bool {
-		return c.Digest == config
-	})
+	return k.history != nil && recoveries.Has(k.history, config)
 }
 
 // inForce reports whether a configuration is the newest verified one.

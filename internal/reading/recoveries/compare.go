@@ -1,6 +1,11 @@
 package recoveries
 
-import "github.com/lacre-metrology/lacre/core/governance"
+import (
+	"slices"
+
+	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/governance"
+)
 
 // Relation describes a history of configurations in terms of one that is already known.
 type Relation int
@@ -28,6 +33,29 @@ func Compare(known, offered *governance.History) Relation {
 		return Longer
 	}
 	return Same
+}
+
+// CompareNewest is like Compare for a reader that has kept only the digest of its newest configuration. It also returns
+// the offered configurations after that one. A history that lacks it counts as parted if it has any recovery, because
+// the reader cannot tell whether its own history has that recovery too.
+func CompareNewest(known digest.Digest, offered *governance.History) (Relation, []governance.Configuration) {
+	all := offered.Configurations
+	at := slices.IndexFunc(all, func(c governance.Configuration) bool { return c.Digest == known })
+	switch {
+	case at < 0 && Count(all) > 0:
+		return Parted, nil
+	case at < 0:
+		return Shorter, nil
+	case at == len(all)-1:
+		return Same, nil
+	}
+	return Longer, all[at+1:]
+}
+
+// Has reports whether a history has a configuration, so that a reader who knows that one gives up nothing.
+func Has(history *governance.History, config digest.Digest) bool {
+	relation, _ := CompareNewest(config, history)
+	return relation == Same || relation == Longer
 }
 
 // Count returns the number of recoveries in a list of configurations.
