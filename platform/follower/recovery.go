@@ -114,16 +114,16 @@ func (f *Follower) compareHistory(ctx context.Context, from *contact, client led
 		return nil // as above
 	}
 
-	all := history.Configurations
-	at := slices.IndexFunc(all, func(c governance.Configuration) bool { return c.Digest == known.config.Digest })
-	if at >= 0 {
-		if at+1 < len(all) && isRecovery(all[at+1]) && all[at+1].Index < known.head.Size {
+	relation, later := recoveries.CompareNewest(known.config.Digest, history)
+	switch relation {
+	case recoveries.Same, recoveries.Shorter:
+		return nil
+	case recoveries.Longer:
+		if isRecovery(later[0]) && later[0].Index < known.head.Size {
 			return f.adopt(ctx, client, history, known)
 		}
 		return nil
-	}
-	if !slices.ContainsFunc(all, isRecovery) {
-		return nil // the replica is behind
+	case recoveries.Parted:
 	}
 
 	// Root keys that the known configuration replaced could have signed this recovery, so only the operator can decide.

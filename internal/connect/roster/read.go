@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/reading/blocks"
+	"github.com/lacre-metrology/lacre/internal/reading/recoveries"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/rpcclient"
@@ -147,8 +148,7 @@ func (q Query) configurations(ctx context.Context, client ledgerv1.LedgerService
 	if err != nil {
 		return nil, err
 	}
-	isKnown := func(c governance.Configuration) bool { return c.Digest == q.Known }
-	if q.Known != digest.Zero && !slices.ContainsFunc(history.Configurations, isKnown) {
+	if q.Known != digest.Zero && !recoveries.Has(history, q.Known) {
 		return nil, fmt.Errorf("its ledger lacks configuration %s", q.Known.Short())
 	}
 	return history, nil
