@@ -14,7 +14,7 @@ type Kind string
 // The kinds of finding. Those marked "ongoing" begin and end. The others are one-off
 // events.
 const (
-	Stale           Kind = "STALE_CHECKPOINT" // ongoing: a replica's newest checkpoint is old
+	Stale           Kind = "STALE_CHECKPOINT" // ongoing: a replica's newest checkpoint is old, or under replaced keys
 	Silent          Kind = "REPLICA_SILENT"   // ongoing: a replica does not respond
 	TwoRoots        Kind = "TWO_ROOTS"        // two signed trees of one size differ
 	NotExtended     Kind = "NOT_EXTENDED"     // a ledger does not extend the one seen before

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/daily"
@@ -28,13 +29,14 @@ func (m *Monitor) asOf() int64 {
 }
 
 // meters reports meters that are silent or have missing samples.
-func (m *Monitor) meters(ctx context.Context) error {
+func (m *Monitor) meters(ctx context.Context, all map[string]shown) error {
 	var listed []silence.Meter
 	var err error
 	if m.memory.Public {
-		err = new(failover.Ring).Try(ctx, len(m.Replicas), func(i int) (_ string, err error) {
-			listed, _, err = silence.Told(ctx, m.Replicas[i].Client, m.asOf(), m.Silent, m.memory.Meters)
-			return m.Replicas[i].Name, err
+		replicas := m.upToDate(all)
+		err = new(failover.Ring).Try(ctx, len(replicas), func(i int) (_ string, err error) {
+			listed, _, err = silence.Told(ctx, replicas[i].Client, m.asOf(), m.Silent, m.memory.Meters)
+			return replicas[i].Name, err
 		})
 	} else {
 		listed, _, err = silence.Now(m.ledger, m.asOf(), m.Silent)
@@ -63,6 +65,20 @@ func (m *Monitor) meters(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// upToDate is like newestFirst, but omits a replica that lags far behind the first. Its list of meters would make a
+// working meter silent.
+func (m *Monitor) upToDate(all map[string]shown) []Replica {
+	replicas := m.newestFirst(all)
+	if len(replicas) == 0 {
+		return nil
+	}
+	newest := all[replicas[0].Name]
+	return slices.DeleteFunc(replicas, func(r Replica) bool {
+		own := all[r.Name]
+		return own.Size < newest.Size && time.Duration(newest.At-own.At) > m.Stale
+	})
 }
 
 // registeredWithin reports whether a meter was registered no more than the given

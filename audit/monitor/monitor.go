@@ -7,6 +7,7 @@
 // Invariants:
 //   - Replicas are not trusted. Each block is replayed, and accepted only if a quorum of the trust bundle certified a
 //     tree that contains it. Every replica's newest checkpoint is compared with that tree.
+//   - A replica whose ledger ends under replaced keys is reported, and is not read.
 //   - A finding is reported once, even across a restart, provided that the result of Bytes was saved afterwards.
 //     After a crash before that, it is reported again with the same id.
 //   - A monitor that may not read measurements verifies the statements, and trusts a replica for events and counters.
@@ -19,13 +20,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/audit/daily"
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 // Replica is a replica that the monitor queries.
@@ -40,8 +44,9 @@ type Replica struct {
 type Options struct {
 	Trust    *trust.Bundle
 	Replicas []Replica // blocks are read from one; checkpoints of all are compared
-	// Newer, if set, extends the trust bundle with the configurations that a
-	// replica proves.
+	// Newer is not called.
+	//
+	// Deprecated: a Monitor always extends Trust with the configurations that replicas prove.
 	Newer func(context.Context, ledgerv1.LedgerServiceClient, *trust.Bundle) *trust.Bundle
 
 	Stale   time.Duration // a checkpoint older than this is stale
@@ -58,6 +63,8 @@ type Options struct {
 // Monitor follows one ledger. It is not safe for concurrent use.
 type Monitor struct {
 	Options
+	network  *view.Network
+	replayed atomic.Pointer[digest.Digest] // the configuration in force when the current Look began
 	ledger   *audit.State
 	memory   memory
 	verifier signature.Verifier
@@ -66,7 +73,7 @@ type Monitor struct {
 	told    []Finding
 	ongoing map[string]Finding
 
-	unreached error // errors of unreachable replicas in the current Look
+	unreached error // why replicas were unreachable or under replaced keys in the current Look
 }
 
 // New returns a Monitor that resumes from the given state, which is an earlier result of Bytes. If the state is nil,
@@ -79,6 +86,7 @@ func New(o Options, kept []byte) (*Monitor, error) {
 	if len(o.Replicas) == 0 || o.Trust == nil {
 		return nil, errors.New("monitor: at least one replica and a trust bundle are required")
 	}
+	m.network = view.New(view.Config{Trust: o.Trust, Known: func() digest.Digest { return *m.replayed.Load() }})
 	if kept == nil {
 		return m, nil
 	}
@@ -98,6 +106,7 @@ func (m *Monitor) Look(ctx context.Context) ([]Finding, error) {
 	m.now = m.Now().UnixNano()
 	m.told = nil
 	m.ongoing = make(map[string]Finding)
+	m.replayed.Store(new(m.ledger.Head().Config))
 	shown := m.checkpoints(ctx)
 	err := m.read(ctx, shown)
 	if ctx.Err() != nil {
@@ -106,7 +115,7 @@ func (m *Monitor) Look(ctx context.Context) ([]Finding, error) {
 	m.compare(ctx, shown)
 	judged := []Kind{Stale, Silent}
 	if err == nil {
-		err = m.meters(ctx)
+		err = m.meters(ctx, shown)
 	}
 	if err == nil {
 		m.canaries()

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -18,13 +17,7 @@ import (
 // read reads new blocks from the replica with the largest valid ledger, so that a stalled replica cannot hide
 // anything. It returns an error if no replica serves a valid ledger.
 func (m *Monitor) read(ctx context.Context, all map[string]shown) error {
-	var certified []Replica
-	for _, r := range m.Replicas {
-		if all[r.Name].certified {
-			certified = append(certified, r)
-		}
-	}
-	slices.SortStableFunc(certified, func(a, b Replica) int { return cmp.Compare(all[b.Name].Size, all[a.Name].Size) })
+	certified := m.newestFirst(all)
 	denied, err := m.any(ctx, certified, all)
 	if err != nil && denied && ctx.Err() == nil { // fall back only if no other replica serves the measurements
 		m.memory.Public = true // statements are public; earlier findings are not repeated
@@ -104,7 +97,7 @@ func (m *Monitor) take(ctx context.Context, r Replica, run []*blocks.Served) err
 	if err != nil {
 		return err
 	}
-	if err := m.check(ctx, r.Client, c); err != nil {
+	if err := m.network.Check(ctx, r.Client, c); err != nil {
 		return fmt.Errorf("block %d: %w", last.GetHeight(), err)
 	}
 	subject := "replica/" + r.Name

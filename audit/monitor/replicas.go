@@ -5,14 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
+	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 // shown is a replica's newest checkpoint.
@@ -21,65 +23,72 @@ type shown struct {
 	Size   uint64        `json:"size"`
 	Root   digest.Digest `json:"root"`
 	Note   string        `json:"note"` // the checkpoint as a signed note
-	At     int64         `json:"at"`   // median of the cosigners' clocks, Unix nanoseconds
+	At     int64         `json:"at"`   // median of the cosigners' clocks, Unix nanoseconds; 0 unless certified
 
-	certified bool // a quorum of the trust bundle signed it
+	certified bool // a quorum of the keys in force signed it
 }
 
-// checkpoints fetches every replica's newest checkpoint. Replicas that do not respond
-// are omitted.
+// checkpoints fetches every replica's newest checkpoint, and reports what is wrong with it. Replicas that do not
+// respond are omitted.
 func (m *Monitor) checkpoints(ctx context.Context) map[string]shown {
-	all := make(map[string]shown)
-	responses, failures := make([]*ledgerv1.GetCheckpointResponse, len(m.Replicas)), make([]error, len(m.Replicas))
-	var asked sync.WaitGroup
+	replicas := make([]view.Replica, len(m.Replicas))
 	for i, r := range m.Replicas {
-		asked.Go(func() {
-			responses[i], failures[i] = r.Client.GetCheckpoint(ctx, &ledgerv1.GetCheckpointRequest{})
-		})
+		replicas[i] = view.Replica{Name: r.Name, Client: r.Client}
 	}
-	asked.Wait()
-	m.unreached = errors.Join(failures...)
+	checkpoints := m.network.Checkpoints(ctx, 0, replicas...)
+	m.Trust = m.network.Trust()
+	m.unreached = nil
+	all := make(map[string]shown)
 	if ctx.Err() != nil {
 		return all
 	}
 	for i, r := range m.Replicas {
-		response, err := responses[i], failures[i]
+		c := checkpoints[i]
 		subject := "replica/" + r.Name
-		if err != nil {
+		switch {
+		case c.Response == nil:
+			m.unreached = errors.Join(m.unreached, c.Err)
 			m.observe(Finding{Kind: Silent, Subject: subject,
-				What: cmp.Or(r.Node, "it") + " does not answer: " + err.Error(), See: "lacre status"})
-			continue
+				What: cmp.Or(r.Node, "it") + " does not answer: " + c.Err.Error(), See: "lacre status"})
+		case c.Certificate == nil:
+			m.report(Finding{Kind: BadCertificate, Subject: subject, What: c.Err.Error()})
+		default:
+			all[r.Name] = m.examine(r, c)
 		}
-		c, err := tlog.ParseCertificate(response.GetCertificate())
-		if err != nil {
-			m.report(Finding{Kind: BadCertificate, Subject: subject, What: err.Error()})
-			continue
-		}
-		one := shown{Height: response.GetHeight(), Size: c.Checkpoint.Size, Root: c.Checkpoint.Root,
-			Note: string(response.GetCertificate()), At: c.MedianTimeUnixNano()}
-		if err = m.check(ctx, r.Client, c); err != nil {
-			m.refute(Finding{Kind: BadCertificate, Subject: subject, What: err.Error(), Checkpoints: []string{one.Note}}, one)
-		}
-		one.certified = err == nil
-		if age := time.Duration(m.now - one.At); one.certified && age > m.Stale {
-			m.observe(Finding{Kind: Stale, Subject: subject, See: "lacre status",
-				What: fmt.Sprintf("the newest checkpoint of %s was signed at %s, more than %s ago",
-					cmp.Or(r.Node, "this replica"), text(one.At), m.Stale)})
-		}
-		all[r.Name] = one
 	}
 	return all
 }
 
-// check verifies a certificate, updating the trust bundle from the replica if necessary.
-func (m *Monitor) check(ctx context.Context, client ledgerv1.LedgerServiceClient, c *tlog.Certificate) error {
-	err := m.Trust.Check(m.verifier, c)
-	if err != nil && m.Newer != nil {
-		if newer := m.Newer(ctx, client, m.Trust); newer.Check(m.verifier, c) == nil {
-			m.Trust, err = newer, nil
-		}
+// examine reports a well-formed checkpoint that is rejected or old.
+func (m *Monitor) examine(r Replica, c view.Checkpoint) shown {
+	tree := c.Certificate.Checkpoint
+	one := shown{Height: c.Response.GetHeight(), Size: tree.Size, Root: tree.Root,
+		Note: string(c.Response.GetCertificate()), certified: c.Err == nil}
+	if one.certified {
+		one.At = c.AsOf.UnixNano()
 	}
-	return err
+
+	subject := "replica/" + r.Name
+	node := cmp.Or(r.Node, "this replica")
+	switch {
+	case errors.Is(c.Err, trust.ErrReplaced): // an honest replica that missed the change shows the same
+		m.unreached = errors.Join(m.unreached, fmt.Errorf("%s: %w", r.Name, c.Err))
+		m.observe(Finding{Kind: Stale, Subject: subject, See: "lacre status",
+			What: fmt.Sprintf("the keys that signed the newest checkpoint of %s have been replaced", node)})
+	case c.Err != nil:
+		m.refute(Finding{Kind: BadCertificate, Subject: subject, What: c.Err.Error(), Checkpoints: []string{one.Note}}, one)
+	case time.Duration(m.now-one.At) > m.Stale:
+		m.observe(Finding{Kind: Stale, Subject: subject, See: "lacre status",
+			What: fmt.Sprintf("the newest checkpoint of %s was signed at %s, more than %s ago", node, text(one.At), m.Stale)})
+	}
+	return one
+}
+
+// newestFirst returns the replicas whose checkpoints are certified, beginning with the largest ledger.
+func (m *Monitor) newestFirst(all map[string]shown) []Replica {
+	certified := slices.DeleteFunc(slices.Clone(m.Replicas), func(r Replica) bool { return !all[r.Name].certified })
+	slices.SortStableFunc(certified, func(a, b Replica) int { return cmp.Compare(all[b.Name].Size, all[a.Name].Size) })
+	return certified
 }
 
 // refute reports a contradiction once, even if it is re-signed with new time
@@ -146,7 +155,8 @@ func (m *Monitor) evidence(ctx context.Context, ref state.BlockRef, other shown)
 			continue
 		}
 		c, err := tlog.ParseCertificate(response.GetCertificate())
-		if err == nil && c.Checkpoint.Size == ref.Size && c.Checkpoint.Root == ref.Root && m.check(ctx, r.Client, c) == nil {
+		isOfBlock := err == nil && c.Checkpoint.Size == ref.Size && c.Checkpoint.Root == ref.Root
+		if isOfBlock && m.network.Check(ctx, r.Client, c) == nil {
 			return []string{string(response.GetCertificate()), other.Note}
 		}
 	}

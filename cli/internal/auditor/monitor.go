@@ -21,13 +21,12 @@ import (
 	"github.com/lacre-metrology/lacre/audit/source"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/system/portable"
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
-	"github.com/lacre-metrology/lacre/operate/change"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/rpcclient"
 )
@@ -120,7 +119,7 @@ func runMonitor(ctx context.Context, a *base.App, r *monitorRun) error {
 	if err := base.CheckOutputs([]string{r.state}, r.trust.File); err != nil {
 		return err
 	}
-	o := monitor.Options{Newer: change.Newer, Stale: r.stale, Silent: r.silent, Overdue: r.overdue, FromUnixNano: r.from}
+	o := monitor.Options{Stale: r.stale, Silent: r.silent, Overdue: r.overdue, FromUnixNano: r.from}
 	network, err := r.Network()
 	if err != nil {
 		return err
@@ -169,7 +168,7 @@ func runMonitor(ctx context.Context, a *base.App, r *monitorRun) error {
 		if err != nil {
 			return err
 		}
-		client := ledgerv1.NewLedgerServiceClient(c)
+		client := view.NewReplica(e.Address, c).Client
 		o.Replicas = append(o.Replicas, monitor.Replica{Name: e.Address, Node: nodes[e.Address], Client: client,
 			Records: source.Records(client)})
 	}
