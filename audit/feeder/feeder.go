@@ -9,8 +9,8 @@
 // Source: C2SP tlog-witness (add-checkpoint), tlog-cosignature; RFC 3161; docs/operate/witnesses.md.
 //
 // Invariants:
-//   - The feeder signs a checkpoint only if the trust bundle accepts it and it provably extends the previously signed
-//     one. A dishonest replica therefore cannot get a checkpoint signed or witnessed. The only exception is a
+//   - The feeder signs a checkpoint only if the keys in force certify it and it provably extends the previously
+//     signed one. A dishonest replica therefore cannot get a checkpoint signed or witnessed. The only exception is a
 //     verified recovery that dropped the previous checkpoint, which the feeder then keeps as evidence.
 //   - A signed checkpoint is on disk before the signature leaves the process.
 //   - The feeder is trusted only for liveness: verifiers check certificates against the trust bundle and cosignatures
@@ -32,6 +32,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/lacre-metrology/lacre/audit/feeder/internal/replica"
 	"github.com/lacre-metrology/lacre/audit/feeder/internal/stamper"
@@ -43,6 +44,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/reading/failover"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
@@ -91,7 +93,8 @@ type Feeder struct {
 	signed    *signedCheckpoint // nil until a checkpoint is signed
 	witnesses []*witnessState
 	stamps    *stamper.Stamper // nil without Stamping
-	sequence  uint64           // of the newest configuration that a replica has proved
+	network   *view.Network
+	asOf      time.Time // of the newest checkpoint in the last round; zero if there was none
 
 	mu        sync.Mutex
 	published []byte   // guarded by mu
@@ -153,6 +156,8 @@ func Open(c Config) (_ *Feeder, err error) {
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	}
 	f := &Feeder{Config: c, lock: lock, verifier: signature.NewCache(1 << 10)}
+	// The follower's state, unlike the trust bundle, survives a restart.
+	f.network = view.New(view.Config{Trust: c.Trust, Known: func() digest.Digest { return view.KnownTo(f.Follower) }})
 	f.problems = []string{"the first round has not ended yet"}
 	if c.Stamping != nil {
 		f.stamps, err = stamper.Open(f.stampsPath(), f.stamperConfig())

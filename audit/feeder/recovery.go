@@ -15,9 +15,10 @@ import (
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
+	"github.com/lacre-metrology/lacre/internal/reading/recoveries"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/platform/durable"
-	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
 // checkFollower returns an error if the follower has stopped because the replicas' ledger lacks verified blocks.
@@ -31,35 +32,12 @@ func (f *Feeder) checkFollower() error {
 	return nil
 }
 
-// followed reports whether the follower has a state, and whether a history has the configuration of that state. The
-// follower's state, unlike the trust bundle, survives a restart.
-func (f *Feeder) followed(history *governance.History) (hasState, hasConfiguration bool) {
-	if f.Follower == nil {
-		return false, false
-	}
-	snapshot, err := f.Follower.Snapshot()
-	if err != nil {
-		return false, false
-	}
-	return true, slices.ContainsFunc(history.Configurations, func(c governance.Configuration) bool {
-		return c.Digest == snapshot.Config().Digest
-	})
-}
-
-// history returns the configurations that a replica proves for the trust bundle, or nil if none does.
+// history asks the replicas for newer configurations, and returns all verified ones. It returns nil if there are none.
 func (f *Feeder) history(ctx context.Context) *governance.History {
-	for _, r := range f.Replicas {
-		asking, cancel := context.WithTimeout(ctx, answerTimeout)
-		listed, err := follower.Configurations(asking, r.Client)
-		cancel()
-		if err != nil {
-			continue
-		}
-		if verified, err := governance.Verify(listed, f.Trust); err == nil {
-			return verified
-		}
-	}
-	return nil
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	_ = f.network.Survey(ctx, f.sources()...) // after a failure, the earlier configurations still hold
+	return f.network.Configurations()
 }
 
 // recoveriesBelow returns the positions in a history of the recoveries that continue a tree smaller than size.
@@ -87,8 +65,8 @@ func (f *Feeder) leaveDropped(ctx context.Context, newest tlog.Checkpoint) error
 		return nil
 	}
 	history := f.history(ctx)
-	recoveries := recoveriesBelow(history, signed.Size)
-	if len(recoveries) == 0 {
+	positions := recoveriesBelow(history, signed.Size)
+	if len(positions) == 0 {
 		return nil
 	}
 
@@ -98,8 +76,8 @@ func (f *Feeder) leaveDropped(ctx context.Context, newest tlog.Checkpoint) error
 		replaced, err := state.PolicyOf(history.Configurations[position-1].Message, history.NetworkID)
 		return err == nil && replaced.Check(f.verifier, certificate) == nil
 	}
-	_, followsKnown := f.followed(history)
-	if !followsKnown || !slices.ContainsFunc(recoveries, replacedItsSigners) {
+	followsKnown := recoveries.Has(history, view.KnownTo(f.Follower))
+	if !followsKnown || !slices.ContainsFunc(positions, replacedItsSigners) {
 		return remedy.With(fmt.Errorf("the recovered ledger lacks the %d records that were signed before, and the "+
 			"feeder cannot tell whether replaced root keys signed the recovery, so nothing was signed", signed.Size),
 			fmt.Sprintf("ask the other organisations whether they signed it; only if so, stop the feeder and rename "+
@@ -147,11 +125,11 @@ func (f *Feeder) explainRefusal(ctx context.Context, w *witnessState, refusal er
 		return refusal
 	}
 	history := f.history(ctx)
-	recoveries := recoveriesBelow(history, w.size)
-	if len(recoveries) == 0 {
+	positions := recoveriesBelow(history, w.size)
+	if len(positions) == 0 {
 		return refusal
 	}
-	continued := history.Configurations[recoveries[len(recoveries)-1]].Index
+	continued := history.Configurations[positions[len(positions)-1]].Index
 	return remedy.With(refusal, fmt.Sprintf("a recovery dropped all but the first %d records; if the witness last "+
 		"cosigned before that recovery, its operator must keep that checkpoint and reset the witness's state for this "+
 		"ledger (docs/operate/witnesses.md#after-a-recovery)", continued))

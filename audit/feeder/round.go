@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/witness"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
@@ -76,7 +77,9 @@ func (f *Feeder) Feed(ctx context.Context) (*Round, error) {
 		return nil, err
 	}
 	f.updateReplicas()
-	certificate, err := f.newest(ctx)
+	newest, err := f.newest(ctx)
+	certificate := newest.Certificate
+	f.asOf = newest.AsOf
 	if err == nil {
 		err = f.leaveDropped(ctx, certificate.Checkpoint)
 	}
@@ -209,6 +212,9 @@ func (f *Feeder) noteProblems(r *Round, err error) {
 	if err != nil {
 		problems = append(problems, err.Error())
 	}
+	if err := view.Present(view.DefaultLimit).CheckAge(f.asOf); err != nil && !f.asOf.IsZero() {
+		problems = append(problems, "no replica has a recent checkpoint: "+err.Error())
+	}
 	if r != nil && f.Policy != nil && !r.Reached {
 		problems = append(problems, "too few witnesses cosigned")
 		for _, w := range r.Witnesses {
@@ -225,7 +231,8 @@ func (f *Feeder) noteProblems(r *Round, err error) {
 	f.problems = problems
 }
 
-// Problems returns what failed in the last round of Run. It is empty only after a round that succeeded.
+// Problems returns what failed in the last round of Run. It is empty only after a round that succeeded, with a
+// checkpoint that a quorum has certified recently.
 func (f *Feeder) Problems() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -9,9 +9,9 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/lifecycle"
@@ -70,8 +70,8 @@ func (r *witnessFeed) dialReplicas(ctx context.Context, f *feeder.Feeder) error 
 		if err != nil {
 			return err
 		}
-		client := ledgerv1.NewLedgerServiceClient(conn)
-		f.Replicas = append(f.Replicas, feeder.Replica{Name: endpoint.Address, Client: client})
+		replica := view.NewReplica(endpoint.Address, conn)
+		f.Replicas = append(f.Replicas, feeder.Replica{Name: replica.Name, Client: replica.Client})
 	}
 	return nil
 }
