@@ -138,10 +138,8 @@ func TestDatabaseFails(t *testing.T) {
 			})
 			m.sync()
 		}
-		testwait.Until(t, "the mirror is ready", func() error {
-			why := m.why()
-			return m.want(len(why) == 0, "it reports %q", why)
-		})
+		w.Do(untilTomorrow)
+		m.becomesReady()
 		w.wantConsumed(seen)
 	})
 }

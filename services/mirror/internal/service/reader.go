@@ -13,7 +13,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
-	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/internal/reading/blocks"
@@ -130,20 +129,13 @@ func (r *reader) readNext(ctx context.Context, client ledgerv1.LedgerServiceClie
 	waiting, cancel := context.WithTimeout(ctx, idleAfter)
 	head, err := r.follower.Wait(waiting, height)
 	cancel()
-	switch {
-	case err != nil:
+	if err != nil {
 		return r.probe(ctx, client)
-	case r.replaced(head):
-		return fmt.Errorf("block %d: %w", head.Head().Height, trust.ErrReplaced)
+	}
+	if _, err := r.network.AsOf(head); err != nil { // a head of any age will do, but none under replaced keys
+		return err
 	}
 	return r.ask(ctx, client, head.Head())
-}
-
-// replaced reports whether a head is from an epoch that the trust bundle has closed, and lacks a current certificate
-// (rule B6).
-func (r *reader) replaced(head *follower.Snapshot) bool {
-	policy, err := r.trust.Policy(head.Head().Size)
-	return err == nil && policy != r.trust.Newest().Policy && !blocks.Current(r.trust, head.Certificate())
 }
 
 // probe distinguishes an idle ledger from an unreachable one.
@@ -285,22 +277,16 @@ func findTested(ctx context.Context, client ledgerv1.LedgerServiceClient, head s
 // trusted checks that a head belongs to the history that the trust bundle pins. The follower has verified the head
 // from the genesis configuration, but a bundle may pin later configurations too.
 func (r *reader) trusted(ctx context.Context, client ledgerv1.LedgerServiceClient, head state.BlockRef) error {
-	if r.history != nil && inForce(r.history, head) {
-		return nil
+	if known := r.network.Configurations(); known == nil || !inForce(known, head) {
+		if err := r.network.Learn(ctx, client); err != nil {
+			return err
+		}
 	}
-	listed, err := follower.Configurations(ctx, client)
-	if err != nil {
-		return err
-	}
-	verified, err := governance.Verify(listed, r.trust)
-	if err != nil {
-		return err
-	}
-	if !inForce(verified, head) {
-		return fmt.Errorf("block %d names configuration %s, but the replica lists a different one for that block",
+	r.history = r.network.Configurations()
+	if !inForce(r.history, head) {
+		return fmt.Errorf("block %d names configuration %s, but the replicas list a different one for that block",
 			head.Height, head.Config.Short())
 	}
-	r.history = verified
 	return nil
 }
 

@@ -16,6 +16,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
+	"github.com/lacre-metrology/lacre/internal/system/sleep"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/daemon"
@@ -53,11 +55,13 @@ type Service struct {
 	keep     time.Duration
 	trust    *trust.Bundle
 	follower *follower.Follower
+	network  *view.Followed
 	admin    *admin.Server
 	patience time.Duration // initial time limit for a replica; tests override it
 
 	position         atomic.Pointer[store.Position] // nil until the database was opened
 	following        atomic.Bool                    // the follower has caught up once
+	polled           atomic.Bool                    // all replicas were asked once, which can reveal replaced keys
 	database, ledger health
 	stored, dropped  atomic.Uint64 // measurements
 }
@@ -97,6 +101,7 @@ func New(c mirror.Config, log *slog.Logger) (_ *Service, err error) {
 		return nil, err
 	}
 	s.follower.FetchOnDemand() // only its heads are used
+	s.network = view.Follow(s.follower, s.trust)
 	s.options.Network, s.options.Origin = s.follower.NetworkID(), s.trust.Origin()
 	if err := tlog.CheckOrigin(s.options.Origin, s.options.Network); err != nil {
 		return nil, errors.Join(fmt.Errorf("trust and ledger.network_id belong to different networks: %w", err),
@@ -121,8 +126,27 @@ func (s *Service) Run(ctx context.Context) (err error) {
 	run := lifecycle.Runner{Logger: s.log}
 	run.Add("admin", s.admin) // the first to start is the last to stop
 	run.AddFunc("follower", s.follower.Run)
+	run.AddFunc("checkpoints", s.poll)
 	run.AddFunc("mirror", s.mirror)
 	return run.Run(ctx)
+}
+
+const (
+	pollEvery   = 2 * time.Second
+	pollTimeout = 10 * time.Second
+)
+
+// poll fetches the replicas' renewed certificates until ctx ends. They show whether the ledger is idle or out of reach.
+func (s *Service) poll(ctx context.Context) error {
+	if _, err := s.follower.Wait(ctx, 0); err != nil { // its saved state limits the configurations that are adopted
+		return ctx.Err()
+	}
+	for ctx.Err() == nil {
+		s.network.Poll(ctx, pollTimeout, s.network.Replicas()...)
+		s.polled.Store(true)
+		_ = sleep.For(ctx, pollEvery) // the loop ends with ctx
+	}
+	return ctx.Err()
 }
 
 // readyBehind is how far the mirror may be behind the ledger and still be ready.
@@ -137,12 +161,30 @@ func (s *Service) why() (reasons []string) {
 	if p := s.ledger.problem.Load(); p != nil {
 		reasons = append(reasons, "ledger: "+(*p).Error())
 	}
-	if behind, known := s.behind(); !known || !s.following.Load() {
-		reasons = append(reasons, "the ledger has not been read yet")
-	} else if behind > readyBehind {
+	behind, known := s.behind()
+	if !known || !s.following.Load() || !s.polled.Load() {
+		return append(reasons, "the ledger has not been read yet")
+	}
+	if behind > readyBehind {
 		reasons = append(reasons, "catching up: "+behind.Round(time.Second).String()+" behind the ledger")
 	}
+	if err := s.checkRecent(); err != nil {
+		reasons = append(reasons, "ledger: "+err.Error())
+	}
 	return reasons
+}
+
+// checkRecent returns an error unless the keys in force have recently certified the follower's block as the newest.
+func (s *Service) checkRecent() error {
+	head, err := s.follower.Snapshot()
+	if err != nil {
+		return err
+	}
+	asOf, err := s.network.AsOf(head)
+	if err != nil {
+		return err
+	}
+	return view.Present(view.DefaultLimit).CheckAge(asOf)
 }
 
 // waiting reports whether the mirror works, and is not ready only because it catches up, migrates or is a standby.
