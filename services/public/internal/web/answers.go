@@ -53,6 +53,7 @@ type kept struct {
 	status int
 	name   string // file name for saving; "" if there is none
 	closed bool   // the content never changes
+	asOf   string // "" unless it was read from the ledger
 	until  time.Time
 }
 
@@ -64,6 +65,9 @@ type file struct {
 }
 
 func (k *kept) serve(w http.ResponseWriter, r *http.Request, caching string) {
+	if k.asOf != "" {
+		w.Header().Set(asOfHeader, k.asOf)
+	}
 	if k.status == http.StatusOK {
 		if k.name != "" {
 			w.Header().Set("Content-Disposition", `inline; filename="`+k.name+`"`)
@@ -84,7 +88,9 @@ func (k *kept) serve(w http.ResponseWriter, r *http.Request, caching string) {
 }
 
 func (s *Server) answer(r *http.Request, find func(*http.Request) (any, error)) *kept {
+	r = r.WithContext(withBasis(r.Context()))
 	found, err := find(r)
+	asOf := dateOf(r.Context())
 	status := http.StatusOK
 	if err != nil {
 		status, found = refusal(err)
@@ -93,14 +99,14 @@ func (s *Server) answer(r *http.Request, find func(*http.Request) (any, error)) 
 		}
 	}
 	if f, is := found.(*file); is {
-		return &kept{body: newBody(f.contentType, f.content), status: status, name: f.name, closed: f.closed}
+		return &kept{body: newBody(f.contentType, f.content), status: status, name: f.name, closed: f.closed, asOf: asOf}
 	}
 	text, err := json.Marshal(found)
 	if err != nil {
 		s.log.ErrorContext(r.Context(), "cannot encode a response as JSON", "error", err)
 		return &kept{body: newBody("application/json", []byte("{}")), status: http.StatusInternalServerError}
 	}
-	return &kept{body: newBody("application/json", text), status: status}
+	return &kept{body: newBody("application/json", text), status: status, asOf: asOf}
 }
 
 // refused is the body of an error response.

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
@@ -97,25 +98,38 @@ func foundNothing(err error) bool {
 	return why == reason.NotFound || why == reason.UnknownMeter || why == reason.PermissionDenied
 }
 
-// bundle fetches a measurement with all later statements about it. It omits the raw vector if that has expired.
-func (s *Server) bundle(ctx context.Context, code notice.Code, register bool) (answer *ledgerv1.GetBundleResponse,
-	err error) {
+// bundle fetches a measurement with all later statements about it. It omits the raw vector if that has expired, and
+// skips a replica that hides the reveal of a canary test.
+func (s *Server) bundle(ctx context.Context, code notice.Code, register bool) (*ledgerv1.GetBundleResponse, error) {
+	snapshot, err := s.snapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	known, err := s.revealsOf(ctx, snapshot, code.MeterID)
+	if err != nil {
+		return nil, err
+	}
 	request := bundleRequest(code)
 	request.WithRegisterProof = register
+	var answer *ledgerv1.GetBundleResponse
+	var wrongCode error // every replica would give the same bundle, so no other is asked
 	get := func() error {
-		return s.ask(ctx, func(ctx context.Context, replica ledgerv1.LedgerServiceClient) error {
-			answer, err = replica.GetBundle(ctx, request)
-			return err
+		return s.ask(ctx, func(ctx context.Context, replica ledgerv1.LedgerServiceClient) (err error) {
+			if answer, err = replica.GetBundle(ctx, request); err != nil {
+				return err
+			}
+			b, r, err := openBundle(answer.GetBundle(), code)
+			if wrongCode = err; wrongCode != nil {
+				return nil
+			}
+			return checkRevealed(b, r.Measurement, known)
 		})
 	}
 	if err = get(); reason.Of(err) == reason.RawVectorExpired {
 		request.WithoutRawVector = true
 		err = get()
 	}
-	if err != nil {
-		return nil, err
-	}
-	if _, _, err := openBundle(answer.GetBundle(), code); err != nil {
+	if err := cmp.Or(err, wrongCode); err != nil {
 		return nil, err
 	}
 	return answer, nil

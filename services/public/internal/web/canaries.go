@@ -59,15 +59,16 @@ func (s *Server) canaries(ctx context.Context) (any, error) {
 	slices.SortFunc(all, func(a, b known) int {
 		return cmp.Compare(b.state.GetLast().GetIndex(), a.state.GetLast().GetIndex())
 	})
+	_, asOf := basisOf(ctx).get() // a later reveal would be unknown here
 	list := []canary{}
 	for _, k := range all[:min(len(all), canariesShown)] {
 		statement, err := s.statement(ctx, k.state.GetLast())
 		if err != nil {
 			return nil, err
 		}
-		list = append(list, describeCanary(k.id, k.state, statement, time.Now()))
+		list = append(list, describeCanary(k.id, k.state, statement, asOf))
 	}
-	return map[string]any{"total": len(all), "canaries": list}, nil
+	return map[string]any{"total": len(all), "canaries": list, "as_of": dateOf(ctx)}, nil
 }
 
 func describeCanary(id string, c *statev1.Canary, statement *recordv1.Envelope, now time.Time) canary {

@@ -22,6 +22,7 @@ type challengedDay struct {
 	// Unexamined lists the meters that were skipped because of maxExamined, although they have statements that may
 	// concern the day.
 	Unexamined []string `json:"unexamined"`
+	AsOf       string   `json:"as_of"`
 }
 
 type challengedMeter struct {
@@ -48,7 +49,7 @@ func (s *Server) challenged(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, reason.New(reason.NotReady, "the daily files cannot be read: %v", err)
 	}
-	register, err := s.register(from)
+	register, err := s.register(r.Context(), from)
 	if err != nil {
 		return nil, err
 	}
@@ -86,6 +87,7 @@ func (s *Server) challenged(r *http.Request) (any, error) {
 		}
 		return err
 	})
+	answer.AsOf = dateOf(r.Context())
 	return answer, err
 }
 

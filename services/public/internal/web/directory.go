@@ -90,7 +90,7 @@ func (s *Server) listing(ctx context.Context) (*register, []*listed, error) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), updateTimeout)
 		defer cancel()
 		var err error
-		if r, err = s.register(time.Now()); err == nil {
+		if r, err = s.register(ctx, time.Now()); err == nil {
 			meters, err = d.update(ctx, r)
 		}
 		done <- err

@@ -60,7 +60,7 @@ func TestTheDirectoryRereadsOnlyWhatChanged(t *testing.T) {
 		if _, err := b.Server.ledger.Wait(t.Context(), l.Height()); err != nil {
 			t.Fatal(err)
 		}
-		r, err := b.register(now.Add(step.after))
+		r, err := b.register(t.Context(), now.Add(step.after))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -97,7 +97,7 @@ func TestTheDirectoryShowsACorrectionBeforeItsValuesBegin(t *testing.T) {
 		if _, err := b.Server.ledger.Wait(t.Context(), l.Height()); err != nil {
 			t.Fatal(err)
 		}
-		r, err := b.register(at)
+		r, err := b.register(t.Context(), at)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -19,6 +19,7 @@ type securityEvents struct {
 	More   bool           `json:"more"` // not all events were read, so the newest may be missing
 	Kinds  map[string]int `json:"kinds"`
 	Newest []event        `json:"newest"`
+	AsOf   string         `json:"as_of"`
 }
 
 type event struct {
@@ -70,7 +71,11 @@ func (s *Server) events(ctx context.Context) (*securityEvents, error) {
 		}
 		return nil
 	})
-	return found, err
+	if err != nil {
+		return nil, err
+	}
+	found.AsOf = dateOf(ctx)
+	return found, nil
 }
 
 func describeEvent(e *ledgerv1.ListedEvent, report *recordv1.EventReport, kind string) event {

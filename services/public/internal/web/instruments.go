@@ -11,8 +11,8 @@ import (
 
 // instruments reports for the name of each approved module whether it means a built-in instrument. Any manufacturer
 // may call a module "energy", so a name alone does not tell the pages which words apply.
-func (s *Server) instruments(*http.Request) (any, error) {
-	register, err := s.register(time.Now())
+func (s *Server) instruments(r *http.Request) (any, error) {
+	register, err := s.register(r.Context(), time.Now())
 	if err != nil {
 		return nil, err
 	}

@@ -68,7 +68,7 @@ func (s *Server) meter(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	register, err := s.register(at)
+	register, err := s.register(r.Context(), at)
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +96,6 @@ func (s *Server) meter(r *http.Request) (any, error) {
 	}
 	terms := m.module.terms
 	page := &meterPage{meterRow: rows[0], At: moment(register.atUnixNano),
-		AsOf: moment(register.ledger.Head().BlockTimeUnixNano),
 		Seal: m.parameters.Seal, Parameters: quantities(terms, m.parameters.Values), Missing: []counterSpan{},
 		Module: moduleFacts{Name: terms.ModuleName, Version: terms.ModuleVersion,
 			Digest:       hex.EncodeToString(terms.Module[:]),
@@ -125,6 +124,7 @@ func (s *Server) meter(r *http.Request) (any, error) {
 		return nil, err
 	}
 	page.Statements, err = (&teller{register: register, meter: m, history: history}).tell(stated, page)
+	page.AsOf = dateOf(r.Context())
 	return page, err
 }
 

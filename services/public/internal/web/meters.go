@@ -107,7 +107,7 @@ func (s *Server) meters(r *http.Request) (any, error) {
 	pages := pagesFor(found)
 	rows, err := s.meterRows(r.Context(), register, shown, verdicts)
 	return map[string]any{"registered": len(all), "found": found, "lights": counts, "page": q.page, "pages": pages,
-		"as_of": moment(register.ledger.Head().BlockTimeUnixNano), "meters": rows}, err
+		"as_of": dateOf(r.Context()), "meters": rows}, err
 }
 
 func (s *Server) meterRows(ctx context.Context, register *register, shown []*listed,

@@ -9,6 +9,10 @@ info:
 
     Responses are the server's own claims, except for bundles, proofs and checkpoints, which you can verify with the
     network's trust bundle. docs/reference/daily.md in the source distribution explains the files under /daily.
+
+    Without a quorum, the site answers from the last certified block that it has. Every response that was read from the
+    ledger has the header Lacre-As-Of, with the same time as the field as_of. Check it before you take a response as
+    today's.
 servers:
   - url: ..
 security: []
@@ -632,10 +636,15 @@ components:
         name: {type: string}
         tree_size: {type: string}
         time: {type: string, format: date-time}
+    AsOf:
+      type: string
+      format: date-time
+      description: The latest time at which a quorum certified that the ledger had no newer block than the one read.
     Events:
       type: object
-      required: [total, more, kinds, newest]
+      required: [total, more, kinds, newest, as_of]
       properties:
+        as_of: {$ref: "#/components/schemas/AsOf"}
         total: {type: integer}
         more: {type: boolean, description: "Not all events were read, so the newest may be missing."}
         kinds: {type: object, additionalProperties: {type: integer}}
@@ -654,8 +663,9 @@ components:
         block_time: {type: string, format: date-time}
     Canaries:
       type: object
-      required: [total, canaries]
+      required: [total, canaries, as_of]
       properties:
+        as_of: {$ref: "#/components/schemas/AsOf"}
         total: {type: integer}
         canaries: {type: array, items: {$ref: "#/components/schemas/Canary"}}
     Canary:
@@ -690,7 +700,7 @@ components:
         found: {type: integer}
         page: {type: integer}
         pages: {type: integer}
-        as_of: {type: string, format: date-time, description: The time of the newest certified block.}
+        as_of: {$ref: "#/components/schemas/AsOf"}
         lights:
           type: object
           additionalProperties: {type: integer}
@@ -742,7 +752,7 @@ components:
         captured: {type: string, format: date-time, description: The newest measurement.}
         alive: {type: string, format: date-time, description: The newest measurement or heartbeat.}
         at: {type: string, format: date-time}
-        as_of: {type: string, format: date-time}
+        as_of: {$ref: "#/components/schemas/AsOf"}
         certificate: {type: string}
         seal: {type: string}
         model: {type: string}
@@ -887,7 +897,7 @@ components:
         found: {type: integer}
         page: {type: integer}
         pages: {type: integer}
-        as_of: {type: string, format: date-time, description: The time of the newest certified block.}
+        as_of: {$ref: "#/components/schemas/AsOf"}
         sites: {type: array, items: {$ref: "#/components/schemas/Site"}}
         points:
           type: array
@@ -919,8 +929,9 @@ components:
         instrument: {type: string}
     Challenged:
       type: object
-      required: [meters, unexamined]
+      required: [meters, unexamined, as_of]
       properties:
+        as_of: {$ref: "#/components/schemas/AsOf"}
         meters: {type: array, items: {$ref: "#/components/schemas/ChallengedMeter"}}
         unexamined: {type: array, items: {type: string}, description: Meters beyond the first 25 that may be affected.}
     ChallengedMeter:

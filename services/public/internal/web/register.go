@@ -58,8 +58,8 @@ type register struct {
 	statementsOn func(context.Context, *follower.Snapshot, *registered) ([]receipt.Stated, error)
 }
 
-func (s *Server) register(at time.Time) (*register, error) {
-	snapshot, err := s.ledger.Snapshot()
+func (s *Server) register(ctx context.Context, at time.Time) (*register, error) {
+	snapshot, err := s.snapshot(ctx)
 	return &register{ledger: snapshot, atUnixNano: at.UnixNano(), modules: map[digest.Digest]*module{},
 		statementsOn: s.statementsOn}, err
 }

@@ -6,6 +6,7 @@
 //   - The server only reads. It has no key, so replicas treat it like any anonymous client.
 //   - No page can load from, or send to, another host. No page can be framed or sets a cookie.
 //   - Visitors' addresses and notice codes are never logged or stored.
+//   - An answer that reads the ledger states the time of a verified certificate for what was read.
 //   - Regardless of the number of visitors, the replicas receive few concurrent calls, and a query is not repeated
 //     while its response is cached.
 package web
@@ -17,12 +18,11 @@ import (
 	"io/fs"
 	"log/slog"
 	"net/http"
-	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/core/governance"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/services/public/page"
 	"github.com/lacre-metrology/lacre/services/public/pages"
@@ -58,7 +58,8 @@ type Server struct {
 	fresh   *fresh
 	visits  *visits
 	counted *counted
-	known   atomic.Pointer[governance.History] // history up to the newest configuration seen
+	network *view.Followed
+	polls   polls
 	inside  http.Handler
 
 	directory  directory
@@ -74,6 +75,9 @@ func New(options Options) (*Server, error) {
 		fresh: newFresh(), visits: newVisits(), counted: newCounted(options.Metrics),
 		directory: directory{sem: make(chan struct{}, 1)}, siteReads: make(chan struct{}, 1),
 		trendReads: make(chan struct{}, maxTrendReads), reveals: reveals{sem: make(chan struct{}, 1)}}
+	if s.ledger != nil { // tests of the HTTP layer have none
+		s.network = view.Follow(s.ledger, nil)
+	}
 	if s.verifier = options.Verifier; s.verifier == nil {
 		s.verifier = page.Files
 	}

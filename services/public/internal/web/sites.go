@@ -82,5 +82,5 @@ func (s *Server) sites(r *http.Request) (any, error) {
 	}
 	shown, pages := pageOf(sites, q.page)
 	return map[string]any{"found": len(sites), "page": q.page, "pages": pages, "sites": shown, "points": points,
-		"hidden": hidden, "as_of": moment(register.ledger.Head().BlockTimeUnixNano)}, nil
+		"hidden": hidden, "as_of": dateOf(r.Context())}, nil
 }

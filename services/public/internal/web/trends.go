@@ -119,7 +119,7 @@ func (s *Server) trends(r *http.Request) (*trends, error) {
 // the others. Private meters belong to no site.
 func (s *Server) selected(ctx context.Context, q trendQuery) (meters []*registered, omitted int, err error) {
 	if q.meter != "" {
-		r, err := s.register(time.Now())
+		r, err := s.register(ctx, time.Now())
 		if err != nil {
 			return nil, 0, err
 		}

@@ -6,8 +6,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/governance"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/platform/follower"
+	"github.com/lacre-metrology/lacre/internal/reading/recoveries"
 )
 
 // routesTrust serves the trust bundle, which a verifier needs in advance. A user who downloads it from here must
@@ -29,16 +28,6 @@ func (s *Server) routesTrust(mux *http.ServeMux) {
 	}))
 }
 
-// startPatience is how long the first visitors wait for a site that has just started.
-const startPatience = 10 * time.Second
-
-// snapshot returns the newest certified state.
-func (s *Server) snapshot(ctx context.Context) (*follower.Snapshot, error) {
-	ctx, cancel := context.WithTimeout(ctx, startPatience)
-	defer cancel()
-	return s.ledger.Wait(ctx, 0)
-}
-
 // history returns all configurations of the network, verified from the network id alone. It fetches them again when
 // a new configuration takes effect.
 func (s *Server) history(ctx context.Context) (*governance.History, error) {
@@ -46,20 +35,11 @@ func (s *Server) history(ctx context.Context) (*governance.History, error) {
 	if err != nil {
 		return nil, err
 	}
-	if known := s.known.Load(); known != nil && known.InForce().Digest == snapshot.Config().Digest {
+	if known := s.network.Configurations(); known != nil && recoveries.Has(known, snapshot.Config().Digest) {
 		return known, nil
 	}
-	var verified *governance.History
-	err = s.ask(ctx, func(ctx context.Context, replica ledgerv1.LedgerServiceClient) error {
-		all, err := follower.Configurations(ctx, replica)
-		if err == nil {
-			verified, err = governance.VerifyFrom(all, s.ledger.NetworkID())
-		}
-		return err
-	})
-	if err != nil {
+	if err := s.ask(ctx, s.network.Learn); err != nil {
 		return nil, err
 	}
-	s.known.Store(verified)
-	return verified, nil
+	return s.network.Configurations(), nil
 }

@@ -131,6 +131,7 @@ lacre.fetch = async (path, body) => {
   } catch {
     throw new lacre.Refusal(lacre.sharedWords("unreachable"), "", "");
   }
+  lacre.noteDate(answer.headers);
   if (answer.ok) {
     return answer;
   }

@@ -15,7 +15,11 @@ lacre.page = ({ name, title, draw }) => {
   const { el, sharedWords: t } = lacre;
   const main = el("main", { id: "main", tabindex: "-1" });
   const head = el("header"), foot = el("footer");
+  const outdated = el("div", { id: "outdated", "aria-live": "polite" });
+  lacre.drawDate = () => outdated.replaceChildren(
+    ...(lacre.oldDate ? [el("p", null, t("outdated", { time: lacre.time(lacre.oldDate) }))] : []));
   lacre.redraw = () => {
+    lacre.drawDate();
     document.documentElement.lang = lacre.language;
     document.title = title() + " · Lacre";
     head.replaceChildren(
@@ -29,11 +33,32 @@ lacre.page = ({ name, title, draw }) => {
     foot.replaceChildren(el("p", null, t(lacre.root ? "foot" : "footAlone")));
   };
   lacre.redraw();
-  document.body.replaceChildren(head, main, foot);
+  document.body.replaceChildren(head, outdated, main, foot);
 };
 
 /** Redraws the page after its data changed. */
 lacre.redraw = () => {};
+
+/** The date of the newest answer from the ledger if that date is old, and otherwise "". */
+lacre.oldDate = "";
+
+/** Shows or removes the warning about lacre.oldDate. */
+lacre.drawDate = () => {};
+
+/**
+ * Warns if an answer describes the ledger as it was long before the server sent it. The limit is the minute for which
+ * a certificate is recent, and the minute for which the server may keep an answer.
+ * @param {Headers} headers
+ */
+lacre.noteDate = (headers) => {
+  const asOf = headers.get("Lacre-As-Of");
+  if (!asOf) {
+    return;
+  }
+  const sent = Date.parse(headers.get("Date") || "") || Date.now();
+  lacre.oldDate = sent - Date.parse(asOf) > 2 * 60 * 1000 ? asOf : "";
+  lacre.drawDate();
+};
 
 /** @returns {HTMLElement} */
 lacre.languageSwitch = () => {

@@ -69,6 +69,8 @@ lacre.sharedWords = lacre.words({
     unreachable: "The server does not answer. Check your connection and try again in a moment.",
     unreadable: "The server's response cannot be read. Try again. If the problem persists, tell the site's operator.",
     unavailable: "The ledger cannot be read at the moment. Try again in a minute.",
+    outdated: "This page shows the ledger as of {time}. The server has not been able to confirm anything newer, so " +
+      "later measurements, suspensions and corrections may be missing.",
     refused: "The server rejected this request.",
     notFound: "Nothing with that name was found in the ledger.",
     notAllowed: "This is not public. The network's rules restrict it to the parties concerned.",
@@ -98,6 +100,8 @@ lacre.sharedWords = lacre.words({
     unreadable: "Não é possível ler a resposta do servidor. Tente de novo; se continuar, avise quem mantém " +
       "esta página.",
     unavailable: "No momento não é possível ler o livro de registros. Tente de novo em um minuto.",
+    outdated: "Esta página mostra o livro de registros como estava em {time}. O servidor não conseguiu confirmar " +
+      "nada mais recente; podem faltar medições, suspensões e correções posteriores.",
     refused: "O servidor não aceitou esta consulta.",
     notFound: "Não há nada com esse nome no livro de registros.",
     notAllowed: "Esta informação não é pública. As regras da rede a restringem às partes interessadas.",

@@ -58,7 +58,7 @@
           { title: t("lanes"), cell: (row) => el("div", { class: "lanes" },
             row.meters.map((m) => el("span", { class: "whole" },
             lacre.meters.link(m.meter), m.lane ? " " + t("lane", { lane: m.lane }) : null))) },
-          { title: t("state"), cell: (row) => el("div", { class: "lanes" }, row.meters.filter((m, i, all) =>
+          { title: t(lacre.oldDate ? "lastState" : "state"), cell: (row) => el("div", { class: "lanes" }, row.meters.filter((m, i, all) =>
             all.findIndex((other) => other.light === m.light && other.standing === m.standing) === i)
             .map(lacre.meters.state)),
               sort: (row) => row.light },
