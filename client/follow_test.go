@@ -9,10 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
-	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
-	"github.com/lacre-metrology/lacre/core/wire"
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
@@ -270,19 +267,8 @@ func TestFollowAllAppliesTheTableOfEachCapture(t *testing.T) {
 func TestAReplicaCannotHideThatAMeasurementIsATest(t *testing.T) {
 	bothWays(t, func(w *world, follow followFunc) {
 		c := w.capture("a", 2)
-		w.do(func(n *statetest.Network) {
-			expectation := wire.MustEncode(&recordv1.CanaryExpectation{Salt: make([]byte, 32),
-				Vectors: []*recordv1.CanaryVector{{MeterId: "a", Counter: 2, RawDigest: c[1].Sample.RawDigest[:],
-					Result: statetest.Result(0, 1, 2, 3)}}})
-			subject := record.SubjectCanary("test")
-			n.Accept(n.Sign(&recordv1.CanaryCommitment{Header: n.Header(subject), CanaryId: "test", NotifiedBody: "nb",
-				Commitment: state.CanaryCommitment(expectation).Bytes()}, statetest.Body()))
-			n.AcceptCaptures(c...)
-			n.Accept(n.Sign(&recordv1.CanaryReveal{Header: n.Header(subject), CanaryId: "test", NotifiedBody: "nb",
-				Expectation: expectation,
-				Verdicts:    []recordv1.CanaryVerdict{recordv1.CanaryVerdict_CANARY_VERDICT_MISMATCH}},
-				statetest.Body()))
-		})
+		w.certify(c[0])
+		w.do(func(n *statetest.Network) { recordCanary(n, "test", c[1]) })
 		w.publish() // these replicas do not mention the test in GetMeter
 		if a := follow(w, w.open(), "").want(1, 2).Assessment; a.Outcome != receipt.OutcomeCanary {
 			w.Errorf("the outcome is %s, want canary", a.Outcome)

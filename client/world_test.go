@@ -17,10 +17,13 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
+	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
+	"github.com/lacre-metrology/lacre/core/wire"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
@@ -116,6 +119,20 @@ func (w *world) certify(captures ...*statetest.Capture) {
 	w.do(func(n *statetest.Network) { n.AcceptCaptures(captures...) })
 }
 
+// recordCanary commits to a canary test of one capture, records the capture, and reveals the test.
+func recordCanary(n *statetest.Network, id string, c *statetest.Capture) {
+	expectation := wire.MustEncode(&recordv1.CanaryExpectation{Salt: make([]byte, 32),
+		Vectors: []*recordv1.CanaryVector{{MeterId: c.Sample.MeterID, Counter: c.Sample.Counter,
+			RawDigest: c.Sample.RawDigest[:], Result: statetest.Result(0, 1, 2, 3)}}})
+	subject := record.SubjectCanary(id)
+	n.Accept(n.Sign(&recordv1.CanaryCommitment{Header: n.Header(subject), CanaryId: id, NotifiedBody: "nb",
+		Commitment: state.CanaryCommitment(expectation).Bytes()}, statetest.Body()))
+	n.AcceptCaptures(c)
+	n.Accept(n.Sign(&recordv1.CanaryReveal{Header: n.Header(subject), CanaryId: id, NotifiedBody: "nb",
+		Expectation: expectation, Verdicts: []recordv1.CanaryVerdict{recordv1.CanaryVerdict_CANARY_VERDICT_MISMATCH}},
+		statetest.Body()))
+}
+
 // backUp returns a function that recovers the ledger from its present state.
 func (w *world) backUp() (recoverLedger func()) {
 	backup := w.ledger.Backup(w)
@@ -150,7 +167,8 @@ type replica struct {
 	bundles   atomic.Pointer[ledgertest.Ledger] // if set, the source of its bundles
 	polls     atomic.Int64
 
-	noRegister atomic.Bool // fails to prove the register
+	noRegister  atomic.Bool // fails to prove the register
+	bundleCalls atomic.Int64
 }
 
 // approver is an approval service that claims to have recorded every statement as record 0.
@@ -265,15 +283,26 @@ func (r *replica) ListMeasuredValues(_ context.Context,
 	for counter := request.GetFromCounter(); counter <= request.GetUntilCounter(); counter++ {
 		key := &ledgerv1.MeasurementKey{MeterId: request.GetMeterId(), Counter: counter}
 		at(r.ledger, key, func(n *receipttest.Network, index uint64) {
-			page.Measurements = append(page.Measurements,
-				&ledgerv1.MeasuredValues{Counter: counter, Index: index, Receipt: n.Receipt(index)})
+			page.Measurements = append(page.Measurements, &ledgerv1.MeasuredValues{Counter: counter, Index: index,
+				Receipt: n.Receipt(index), Considered: &ledgerv1.ConsideredValue{TableVersion: tableVersion(n, index)}})
 		})
 	}
 	return page, nil
 }
 
+// tableVersion returns the version of the national table that covers a measurement, or 0.
+func tableVersion(n *receipttest.Network, index uint64) uint32 {
+	m, _ := receipt.ParseMeasurement(n.Store.Leaves[index])
+	meter, _ := state.GetMeter(n.Store, m.Sample.MeterID)
+	parameters, _ := state.ParametersAt(meter, m.Sample.CapturedAtUnixNano)
+	table, _ := state.GetTable(n.Store, parameters.NationalTable)
+	versions := table.GetVersions()
+	return uint32(slices.Index(versions, state.VersionAt(versions, m.Sample.CapturedAtUnixNano)) + 1)
+}
+
 func (r *replica) GetBundle(_ context.Context,
 	request *ledgerv1.GetBundleRequest) (*ledgerv1.GetBundleResponse, error) {
+	r.bundleCalls.Add(1)
 	source := r.bundles.Load()
 	if source == nil {
 		source = r.ledger
@@ -282,6 +311,9 @@ func (r *replica) GetBundle(_ context.Context,
 	return response, at(source, request.GetMeasurement(), func(n *receipttest.Network, index uint64) {
 		bundle := n.BundleWithStanding(index)
 		response.RegisterProof = n.RegisterProof(bundle)
+		if len(response.RegisterProof) > 0 {
+			bundle.Standing.Others = nil // the proof does not need them, so these replicas withhold every reveal
+		}
 		response.Bundle, _ = receipt.BuildBundle(bundle)
 	})
 }

@@ -121,7 +121,9 @@ func considered(r *Measurement, c *Contents) (out Considered) {
 		out.Table = &Table{
 			ID: t.GetTableId(), Version: t.GetVersion(), ValidFrom: timeText(t.GetValidFromUnixNano()),
 			Source: t.GetSource(), Status: words(t.GetSourceStatus().String(), "SOURCE_STATUS_"),
-			ReplacedFrom: replacedFrom(c.Register, t),
+		}
+		if c.Register != nil {
+			out.Table.ReplacedFrom = replacedFrom(c.Register, t)
 		}
 	}
 	switch {
@@ -155,10 +157,7 @@ func considered(r *Measurement, c *Contents) (out Considered) {
 
 // replacedFrom returns the start time of the table version that follows t, or "" if the register has no later
 // version.
-func replacedFrom(register *state.Register, t *recordv1.NationalTable) string {
-	if register == nil {
-		return ""
-	}
+func replacedFrom(register state.View, t *recordv1.NationalTable) string {
 	table, err := state.GetTable(register, t.GetTableId())
 	if versions := table.GetVersions(); err == nil && int(t.GetVersion()) < len(versions) { // versions[0] is version 1
 		return timeText(versions[t.GetVersion()].GetFromUnixNano())

@@ -3,12 +3,14 @@ package receipt
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
@@ -74,6 +76,7 @@ type Reader struct {
 // read is a verified bundle with the objections that follow from its statements.
 type read struct {
 	*Contents
+	origin     string // of the ledger's log
 	objections *ObjectionSet
 	signers    Step // the bundle's StepSigners, if it has one
 }
@@ -106,6 +109,52 @@ func (r *Reader) Read(ctx context.Context, m *Measurement, index uint64, table u
 	if err != nil {
 		return nil, err
 	}
+	report := &Report{Verdict: Verified, Steps: []Step{c.signers}}
+	if r.Verifier.Trust == nil {
+		report = &Report{Verdict: Undecidable, Conclusion: "no trust bundle was given"}
+	}
+	lacksRegister := r.BundleWithRegister != nil && c.LacksRegister()
+	whole := c.Lives != nil && c.Lives.Whole && c.signers.Name == "" && !lacksRegister
+	return c.reading(m, index, report, whole), nil
+}
+
+// Known holds the statements on a measurement's meter and module, for a caller that has proven all statements of a
+// ledger and so needs no bundle.
+type Known struct {
+	Origin     string             // of the ledger's log
+	Approval   *approval.Approval // the one that the measurement names
+	Lives      Lives
+	Objections *ObjectionSet // those that follow from Lives
+	Tables     state.View    // the certified state at or after the measurement; only its national tables are read
+}
+
+// Read is like Reader.Read. The caller must have proven that m is at index, under signers that have not been replaced.
+func (k *Known) Read(m *Measurement, index uint64) (*Reading, error) {
+	parameters, err := parametersIn(k.Lives.Meter, m.Claim.Registration)
+	if err != nil {
+		return nil, fmt.Errorf("parameters of meter %s: %w", m.Sample.MeterID, err)
+	}
+	if parameters == nil || k.Approval == nil {
+		return nil, errors.New("the statements lack the approval or the parameters that the measurement names")
+	}
+	lives := k.Lives
+	lives.tables = nil // they depend on the capture time
+	if err := lives.readTable(m, k.Tables, parameters.NationalTable); err != nil {
+		return nil, fmt.Errorf("national table %s: %w", parameters.NationalTable, err)
+	}
+	table, _ := lives.table(parameters.NationalTable)
+
+	contents := &Contents{Parameters: parameters, Approval: k.Approval, Table: table, Lives: &lives}
+	c := &read{Contents: contents, origin: k.Origin, objections: k.Objections}
+	reading := c.reading(m, index, &Report{Verdict: Verified}, lives.Whole)
+	if table != nil {
+		reading.Considered.Table.ReplacedFrom = replacedFrom(k.Tables, table)
+	}
+	return reading, nil
+}
+
+// reading interprets the measurement at index. whole reports whether c has every statement that concerns it.
+func (c *read) reading(m *Measurement, index uint64, report *Report, whole bool) *Reading {
 	measured := c.Approval.Schema.Measured(m.Result)
 	reading := &Reading{
 		Code: m.Result.Code, CodeName: c.Approval.Schema.CodeName(m.Result.Code), Refused: m.Result.Code != abi.CodeValid,
@@ -118,10 +167,8 @@ func (r *Reader) Read(ctx context.Context, m *Measurement, index uint64, table u
 			reading.Measured[i].Uncertainty = u.Text
 		}
 	}
-	if c.Lives == nil || !c.Lives.Whole || c.signers.Name != "" || r.BundleWithRegister != nil && c.LacksRegister() {
-		reading.StandingUnknown = true
-	}
-	standing := &Standing{Whole: !reading.StandingUnknown}
+	reading.StandingUnknown = !whole
+	standing := &Standing{Whole: whole}
 	if c.Lives != nil {
 		standing.Checkpoint = timeText(c.Lives.KnownUnixNano)
 		standing.object(c.objections.To(CaseOf(m, index, reading.Fields))...)
@@ -136,15 +183,11 @@ func (r *Reader) Read(ctx context.Context, m *Measurement, index uint64, table u
 		reading.Considered.tolerance = toleranceUnfit
 	}
 	s.Considered = reading.Considered
-	s.Ledger.Origin = c.Receipt.Proof.Certificate.Checkpoint.Origin
-	report := &Report{Verdict: Verified, Steps: []Step{c.signers}}
-	if r.Verifier.Trust == nil {
-		report = &Report{Verdict: Undecidable, Conclusion: "no trust bundle was given"}
-	}
+	s.Ledger.Origin = c.origin
 	reading.Against = standing.Against
 	reading.Lives = c.Lives
 	reading.Assessment = Assess(FactsOf(report, s))
-	return reading, nil
+	return reading
 }
 
 // Objections is like StandingOf, but l may be nil.
@@ -199,14 +242,16 @@ func (r *Reader) open(bundle, registerProof []byte, m *Measurement) (*read, erro
 	case c.Parameters == nil || c.Approval == nil:
 		return nil, fail(Undecidable, "it does not show the approval and the meter's parameters")
 	}
+	opened := &read{Contents: c, origin: c.Receipt.Proof.Certificate.Checkpoint.Origin, signers: report.Step(StepSigners)}
 	if c.Lives == nil {
-		return &read{Contents: c, signers: report.Step(StepSigners)}, nil
+		return opened, nil
 	}
 	lives := *c.Lives
 	lives.RecordedUnixNano, c.Lives = 0, &lives // that time applies to this measurement only
 	lives.Reveals = slices.Concat(lives.Reveals, r.Reveals)
-	objections, err := NewObjectionSet(m.Sample.MeterID, m.Claim.Algorithm, &lives)
-	return &read{c, objections, report.Step(StepSigners)}, err
+	var err error
+	opened.objections, err = NewObjectionSet(m.Sample.MeterID, m.Claim.Algorithm, &lives)
+	return opened, err
 }
 
 // covers checks, as far as the reader's data allow, that the national table is the one in force at the capture.
