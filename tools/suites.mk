@@ -324,6 +324,10 @@ measure: build ## measure throughput, latency and cost, and write them to MEASUR
 age: build ## time every command that reads the ledger, on a small ledger and on one 100 times larger; takes about five minutes
 	bin/lacre bench age $(AGE)
 
+.PHONY: fleet
+fleet: ## measure audit, affected and FollowAll on a ledger of METERS (default: 100,000); takes about ten minutes
+	go test -vet=off -v -count=1 -timeout 4h -run TestReadingAFleet ./cli/tests/bench -fleet $(or $(METERS),100000)
+
 .PHONY: join
 join: ## join a replica to a ledger of MEASUREMENTS (default: a million), by replay and from a snapshot; takes several minutes
 	LACRE_JOIN='$(MEASUREMENTS)' go test -v -count=1 -timeout 4h -run TestJoiningALargeLedger ./services/ledger

@@ -48,6 +48,12 @@ func TestMain(m *testing.M) {
 		"lacre-approval": service("approval", func(_ context.Context, c approval.Config, log *slog.Logger) (runner, error) {
 			return approval.New(c, log)
 		}),
+		"follow-all": func() {
+			if err := followAll(os.Args[1], os.Args[2]); err != nil {
+				fmt.Fprintln(os.Stderr, err)
+				exit(1)
+			}
+		},
 	})
 }
 
