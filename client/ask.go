@@ -177,11 +177,6 @@ func silent(err error) bool {
 	return calltimeout.Unreached(err) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// behind returns the error for a replica that lacks something that the client has verified elsewhere.
-func behind(format string, args ...any) error {
-	return reason.New(reason.NotReady, "the replica is behind: "+format, args...)
-}
-
 func (n *node) named(err error) error {
 	if errors.As(err, new(*calltimeout.UnreachedError)) {
 		return err // it has the address

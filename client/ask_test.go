@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/internal/connect/calltimeout"
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 var errUnreached = &calltimeout.UnreachedError{Address: "node", Silent: true}
@@ -51,7 +52,7 @@ func TestASilentNodeRests(t *testing.T) {
 			t.Errorf("the silent node was asked %d times, want once", asked)
 		}
 
-		if err := call(nil, behind("it lags")); err != nil {
+		if err := call(nil, view.Behind("it lags")); err != nil {
 			t.Errorf("got %v, want the answer of the only node that has one", err)
 		}
 	})
@@ -115,7 +116,7 @@ func TestOneRefusalAfterAnOutageDoesNotEndFollowing(t *testing.T) {
 
 func TestOneNodeCannotChooseTheReason(t *testing.T) {
 	asking(t, func(t *testing.T, c *Client) {
-		for _, odd := range []error{reason.New(reason.NotFound, "no such record"), behind("it lags")} {
+		for _, odd := range []error{reason.New(reason.NotFound, "no such record"), view.Behind("it lags")} {
 			for _, common := range []error{errDenied, errors.New("the file is refuted")} {
 				c.replicas.ring.Store(0)
 				err := c.ask(t.Context(), &c.replicas, untilTimeout, func(n *node) error {

@@ -8,20 +8,19 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
 
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/trust"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/connect/bookfile"
 	"github.com/lacre-metrology/lacre/internal/connect/calltimeout"
 	"github.com/lacre-metrology/lacre/internal/connect/roster"
 	"github.com/lacre-metrology/lacre/internal/reading/failover"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/rpcclient"
 	"github.com/lacre-metrology/lacre/platform/trustfile"
@@ -50,6 +49,10 @@ type Config struct {
 	// Timeout limits the wait for one node's answer, and how long a call retries without progress; 0 means 30 s.
 	// Calls then prefer other nodes for ten times as long as they have waited for that node.
 	Timeout time.Duration
+	// MaxAge limits the age of the state that an answer about the present describes, by this machine's clock; 0 means
+	// one minute. Replicas renew their certificate every second, so an older state is that of a replica that is cut
+	// off, or of a network that has stopped. Raise MaxAge to read such a state; Client.AsOf returns its time.
+	MaxAge time.Duration
 	// Logger receives warnings about nodes that fail or stop responding. The default is slog.Default().
 	Logger *slog.Logger
 }
@@ -71,10 +74,8 @@ type Client struct {
 	open context.Context //nolint:containedctx // it ends with Close, and bounds the work of handshakes.
 	stop context.CancelFunc
 
-	mu      sync.Mutex
-	pinned  *trust.Bundle
-	history *governance.History // the newest verified configurations; nil only during Open
-	floor   uint64              // the largest tree size seen under the newest configuration
+	network      *view.Network
+	asOfUnixNano atomic.Int64 // see AsOf
 }
 
 // pool is a list of nodes that give the same answers.
@@ -97,10 +98,11 @@ func Open(ctx context.Context, config Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{config: config, roster: roster.NewShared()}
-	if c.pinned, err = trustfile.Read(config.TrustFile); err != nil {
+	pinned, err := trustfile.Read(config.TrustFile)
+	if err != nil {
 		return nil, err
 	}
+	c := &Client{config: config, roster: roster.NewShared(), network: view.New(view.Config{Trust: pinned})}
 	if config.KeyFile != "" {
 		if c.identity, err = identity.Load(config.KeyFile); err != nil {
 			return nil, fmt.Errorf("the key in Config.KeyFile: %w", err)
@@ -123,21 +125,18 @@ func (c *Client) Close() error {
 
 // Trust returns the trust bundle, extended by every configuration that the client has verified. A program can store it
 // as its next TrustFile, so that it never accepts an older history after a restart.
-func (c *Client) Trust() *trust.Bundle {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.history == nil {
-		return c.pinned
-	}
-	return c.history.Trust
-}
+func (c *Client) Trust() *trust.Bundle { return c.network.Trust() }
 
 // complete returns the configuration with its defaults and the contents of Dir.
 func (c Config) complete() (Config, error) {
 	if c.Timeout < 0 {
 		return c, fmt.Errorf("the value of Config.Timeout is %s, want 0 or more", c.Timeout)
 	}
+	if c.MaxAge < 0 {
+		return c, fmt.Errorf("the value of Config.MaxAge is %s, want 0 or more", c.MaxAge)
+	}
 	c.Timeout = cmp.Or(c.Timeout, defaultTimeout)
+	c.MaxAge = cmp.Or(c.MaxAge, view.DefaultLimit)
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 
 	if c.Dir != "" {
@@ -229,7 +228,7 @@ func (c *Client) dial(ctx context.Context, address string, server identity.Check
 // recentRoster returns the current TLS keys of the configured nodes, or nil if no replica proves them.
 func (c *Client) recentRoster() *roster.Roster {
 	query := roster.Query{Trust: c.Trust(), Timeout: c.config.Timeout}
-	if history := c.configurations(); history != nil {
+	if history := c.network.Configurations(); history != nil {
 		query.Known = history.InForce().Digest
 	}
 	for _, n := range c.config.Replicas {

@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/policy"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
@@ -58,6 +59,7 @@ func TestOpenExplainsABadConfig(t *testing.T) {
 		"trust bundle":        func(c *Config) { c.TrustFile += ".absent" },
 		"Config.KeyFile":      func(c *Config) { c.KeyFile = c.TrustFile },
 		"Config.Timeout":      func(c *Config) { c.Timeout = -1 },
+		"Config.MaxAge":       func(c *Config) { c.MaxAge = -1 },
 		"the SPKI of node":    func(c *Config) { c.Replicas = []Node{{Address: c.Replicas[0].Address}} },
 		"cannot be reached":   func(c *Config) { c.Replicas = c.Replicas[3:] },
 		"serves the network ": func(c *Config) { c.TrustFile = other.config.TrustFile },
@@ -117,6 +119,51 @@ func TestOneReplicaCannotKeepTheClientOnAnOldBlock(t *testing.T) {
 	}
 }
 
+func TestAnOldStateNeedsMaxAge(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, statetest.Options{})
+	c := w.open()
+	_, err := c.Meters(t.Context())
+	w.must(err)
+	if want := time.Unix(statetest.GenesisUnix, 0); !c.AsOf().Equal(want) {
+		t.Errorf("the answer is as of %s, want %s", c.AsOf(), want)
+	}
+
+	w.config.MaxAge = 0
+	c = w.open()
+	c.config.Timeout = 1
+	_, err = c.Meters(t.Context())
+	checkError(t, err, reason.NotReady)
+	for _, want := range []string{"has not heard from a quorum", "Config.MaxAge", w.replicas[3].node.Address} {
+		if !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func TestMeasurementReturnsOneCounter(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, statetest.Options{})
+	captures := w.capture("a", 4)
+	w.certify(captures[0], captures[1], captures[3])
+	w.do(func(n *statetest.Network) { n.Accept(n.Sign(n.BrokenSeal("a", 1), statetest.Body())) })
+	w.publish()
+	c := w.open()
+	m, err := c.Measurement(t.Context(), "a", 2)
+	if err != nil || m.Counter != 2 || len(m.Measured) == 0 || m.Assessment.Outcome != receipt.OutcomeContested {
+		t.Errorf("got %+v, %v; want counter 2, contested", m, err)
+	}
+	for counter, want := range map[uint64]reason.Reason{0: reason.Malformed, 3: reason.NotFound, 5: reason.NotFound} {
+		_, err = c.Measurement(t.Context(), "a", counter)
+		checkError(t, err, want)
+	}
+	for _, r := range w.replicas {
+		r.denies.Store(true)
+	}
+	_, err = c.Measurement(t.Context(), "a", 5)
+	checkError(t, err, reason.PermissionDenied)
+}
+
 func TestSubmitNeedsProof(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, statetest.Options{})
@@ -154,7 +201,7 @@ func TestAWithheldModuleGoesOnlyToItsEndorsers(t *testing.T) {
 
 	c := w.open()
 	var got []recipient
-	w.must(c.read(t.Context(), func(v *view) (err error) {
+	w.must(c.read(t.Context(), c.present(), func(v *replicaView) (err error) {
 		got, err = c.recipients(t.Context(), v, module)
 		return err
 	}))

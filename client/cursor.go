@@ -13,9 +13,12 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/tlog"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
-// A Cursor is a position in the sequence of Follow or FollowAll. The empty cursor is the beginning of the ledger.
+// A Cursor is a position in the sequence of Follow, FollowAll or CatchUp. The empty cursor is the beginning of the
+// ledger, and Client.Now returns one for its end.
 //
 // It is opaque ASCII text of about 500 bytes, plus about 45 for each gap in a followed meter's counters. It works on
 // any replica and with later releases, but only for its network and its selection of measurements.
@@ -25,7 +28,7 @@ type Cursor string
 // recovery dropped its block. Its reason is UNKNOWN_BLOCK.
 //
 // Withdraw the measurements with an Index of From or more. Then resume from the newest cursor that precedes all of
-// them, or from the beginning.
+// them, or from the beginning. A cursor from Client.Now gives this error if the block that it names was dropped.
 type DroppedError struct {
 	From uint64 // 0 if the client cannot tell where the histories part
 }
@@ -50,7 +53,8 @@ type position struct {
 	Network digest.Digest `json:"network"`
 	Meter   string        `json:"meter,omitempty"` // empty for all meters
 
-	// The following fields describe the delivered measurement with the highest index. Leaf is zero if there is none.
+	// The following fields describe the delivered measurement with the highest index, or the header of the block at
+	// which Client.Now began. Leaf is zero if there is neither.
 	Index          uint64        `json:"index"`
 	Leaf           digest.Digest `json:"leaf"`
 	Config         digest.Digest `json:"config"`               // the configuration that the measurement names
@@ -62,6 +66,20 @@ type position struct {
 }
 
 func (p *position) started() bool { return !p.Leaf.IsZero() }
+
+// moveTo makes a leaf the one with the highest index. config is the configuration in force at that index.
+func (p *position) moveTo(h *governance.History, index uint64, leaf []byte, config digest.Digest) error {
+	at := indexOfConfig(h, config)
+	if at < 0 {
+		return view.Behind("record %d names configuration %s, which it does not list", index, config.Short())
+	}
+	p.Index = index
+	p.Leaf = tlog.LeafHash(leaf)
+	p.Config = config
+	p.ConfigUnixNano = h.Configurations[at].Message.GetHeader().GetIssuedAtUnixNano()
+	p.Recoveries = len(recoveriesIn(h.Configurations[:at+1]))
+	return nil
+}
 
 // encode returns the cursor. The checksum reveals damage in storage, which could otherwise skip measurements.
 func (p *position) encode() (Cursor, error) {
@@ -149,7 +167,7 @@ func (p *position) checkHistory(h *governance.History) error {
 			return &DroppedError{From: min(known[0].Index, p.Index)}
 		}
 	}
-	return behind("it lacks configuration %s, which the cursor names", p.Config.Short())
+	return view.Behind("it lacks configuration %s, which the cursor names", p.Config.Short())
 }
 
 // firstDropped returns the index from which a configuration has replaced records, or 0 if it is not a recovery.

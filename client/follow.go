@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 // The pause between two rounds of following doubles while there is no measurement. Each round asks the next replica.
@@ -27,18 +28,17 @@ const (
 //
 // It polls every 250 ms, and slows to every 2 s while there is no measurement.
 //
-// Decoding takes one bundle for each meter, and another after any statement. The client keeps the bundles of 4,096 to
-// 8,192 meters. With more meters or frequent statements, nearly every measurement therefore costs two round trips and
-// 24 kB. On loopback with two cores, that lowers the rate from over 15,000 to about 500 measurements a second. A round
-// trip of 10 ms would leave about 45, so run such a program near the replicas.
+// Before its first measurement, it reads the statements on all meters and modules, and keeps them in memory. It then
+// reads only new statements, and no request depends on the number of meters. docs/performance.md has the figures.
 //
 // To process each measurement once across restarts, store its Cursor in the same transaction as its effect.
 //
-// While the replicas are unreachable or behind the cursor, FollowAll logs warnings and keeps trying. Any other error
-// ends the sequence: the end of ctx, a missing permission, a [*DroppedError], or answers that do not verify.
+// Each assessment is at most Config.MaxAge old when it is yielded. While the replicas are unreachable, older than that
+// or behind the cursor, FollowAll logs warnings and keeps trying. Any other error ends the sequence: the end of ctx, a
+// missing permission, a [*DroppedError], or answers that do not verify. CatchUp ends where FollowAll would wait.
 func (c *Client) FollowAll(ctx context.Context, after Cursor) iter.Seq2[*Measurement, error] {
 	return func(yield func(*Measurement, error) bool) {
-		c.follow(ctx, "", after, new(blockSource), yield)
+		c.subscribe("", after, yield, func(s *subscription) error { return s.follow(ctx) })
 	}
 }
 
@@ -52,23 +52,30 @@ func (c *Client) FollowAll(ctx context.Context, after Cursor) iter.Seq2[*Measure
 // A program that needs proof of completeness must filter FollowAll.
 func (c *Client) Follow(ctx context.Context, meter string, after Cursor) iter.Seq2[*Measurement, error] {
 	return func(yield func(*Measurement, error) bool) {
-		if err := record.CheckID(meter); err != nil {
-			yield(nil, reason.New(reason.Malformed, "the meter's id: %v", err))
+		if err := checkMeter(meter); err != nil {
+			yield(nil, err)
 			return
 		}
-		c.follow(ctx, meter, after, new(meterSource), yield)
+		c.subscribe(meter, after, yield, func(s *subscription) error { return s.follow(ctx) })
 	}
+}
+
+func checkMeter(id string) error {
+	if err := record.CheckID(id); err != nil {
+		return reason.New(reason.Malformed, "the meter's id: %v", err)
+	}
+	return nil
 }
 
 // A source delivers the measurements of a view that the subscription has not delivered yet.
 type source interface {
-	read(ctx context.Context, v *view, s *subscription) error
+	read(ctx context.Context, v *replicaView, s *subscription) error
 }
 
 // errStopped reports that the caller has left the loop.
 var errStopped = errors.New("the caller stopped following")
 
-// subscription is the state of one call of Follow or FollowAll.
+// subscription is the state of one call of Follow, FollowAll or CatchUp.
 type subscription struct {
 	*position
 	client    *Client
@@ -77,35 +84,30 @@ type subscription struct {
 	delivered uint64
 }
 
-func (c *Client) follow(ctx context.Context, meter string, after Cursor, from source,
-	yield func(*Measurement, error) bool) {
-	at, err := after.resume(c.configurations().NetworkID, meter)
-	if err == nil {
-		s := &subscription{position: at, client: c, source: from, yield: yield}
-		err = s.run(ctx)
+// subscribe calls run with a subscription to a meter, or to all meters if meter is empty. It yields run's error.
+func (c *Client) subscribe(meter string, after Cursor, yield func(*Measurement, error) bool,
+	run func(*subscription) error) {
+	at, err := after.resume(c.network.Configurations().NetworkID, meter)
+	if err != nil {
+		yield(nil, err)
+		return
 	}
-	if !errors.Is(err, errStopped) {
+	s := &subscription{position: at, client: c, source: new(blockSource), yield: yield}
+	if meter != "" {
+		s.source = &meterSource{statements: statementIndex{meter: meter}}
+	}
+	if err := run(s); err != nil && !errors.Is(err, errStopped) {
 		yield(nil, err)
 	}
 }
 
-// run reads from one replica after another, so that none can withhold measurements for long. It returns only errors.
-func (s *subscription) run(ctx context.Context) error {
-	c := s.client
-	replicas := &pool{nodes: c.replicas.nodes}
+// follow reads from one replica after another, so that none can withhold measurements for long. It returns only errors.
+func (s *subscription) follow(ctx context.Context) error {
+	replicas := &pool{nodes: s.client.replicas.nodes}
 	pause := busyPoll
 	for {
-		var final error // no other replica can change it
 		before := s.delivered
-		err := c.ask(ctx, replicas, untilCancelled, func(n *node) error {
-			err := s.round(ctx, n)
-			if errors.Is(err, errStopped) || errors.As(err, new(*DroppedError)) {
-				final = err
-				return nil
-			}
-			return c.unlessProgress(ctx, err, s.delivered > before)
-		})
-		if err := errors.Join(final, err); err != nil {
+		if _, err := s.readToEnd(ctx, replicas, untilCancelled); err != nil {
 			return err
 		}
 
@@ -120,20 +122,42 @@ func (s *subscription) run(ctx context.Context) error {
 	}
 }
 
-// round delivers what one replica has after the position.
-func (s *subscription) round(ctx context.Context, n *node) error {
-	v, err := s.client.view(ctx, n)
-	if err != nil {
-		return err
+// readToEnd delivers measurements until a round reaches the end of a replica's view. It returns that replica.
+func (s *subscription) readToEnd(ctx context.Context, replicas *pool, wait persistence) (*node, error) {
+	c := s.client
+	for {
+		var roundErr error
+		before := s.delivered
+		used, err := c.readFrom(ctx, replicas, wait, c.present(), func(v *replicaView) error {
+			roundErr = s.round(ctx, v)
+			if isFinal(roundErr) {
+				return nil
+			}
+			return c.unlessProgress(ctx, roundErr, s.delivered > before)
+		})
+		if err != nil {
+			return nil, err
+		}
+		if roundErr == nil || isFinal(roundErr) {
+			return used, roundErr
+		}
+		replicas.ring.Add(1)
 	}
+}
+
+// isFinal reports whether no other replica can change the error of a round.
+func isFinal(err error) bool { return errors.Is(err, errStopped) || errors.As(err, new(*DroppedError)) }
+
+// round delivers what a view has after the position.
+func (s *subscription) round(ctx context.Context, v *replicaView) error {
 	if err := s.checkHistory(v.history); err != nil {
 		return err
 	}
 	if s.started() {
-		if v.ledger.Head.Size <= s.Index {
-			return behind("it lacks record %d, which the cursor names", s.Index)
+		if v.Ledger.Head.Size <= s.Index {
+			return view.Behind("it lacks record %d, which the cursor names", s.Index)
 		}
-		leaf, _, err := v.ledger.Record(ctx, s.Index)
+		leaf, _, err := v.Ledger.Record(ctx, s.Index)
 		if err != nil {
 			return err
 		}
@@ -141,26 +165,19 @@ func (s *subscription) round(ctx context.Context, n *node) error {
 			return &DroppedError{}
 		}
 	}
-	s.client.raiseFloor(v)
 	return s.source.read(ctx, v, s)
 }
 
 // deliver advances the position past a measurement of a view, and yields it. height is the measurement's block,
 // which only FollowAll needs.
-func (s *subscription) deliver(ctx context.Context, v *view, m *Measurement, height uint64) (err error) {
+func (s *subscription) deliver(ctx context.Context, v *replicaView, m *Measurement, height uint64) (err error) {
 	if err := s.client.ended(ctx); err != nil {
 		return err
 	}
 	if m.Index >= s.Index {
-		at := indexOfConfig(v.history, m.Record.Config)
-		if at < 0 {
-			return behind("record %d names configuration %s, which it does not list", m.Index, m.Record.Config.Short())
+		if err := s.moveTo(v.history, m.Index, m.Record.Record, m.Record.Config); err != nil {
+			return err
 		}
-		s.Index = m.Index
-		s.Leaf = tlog.LeafHash(m.Record.Record)
-		s.Config = m.Record.Config
-		s.ConfigUnixNano = v.history.Configurations[at].Message.GetHeader().GetIssuedAtUnixNano()
-		s.Recoveries = len(recoveriesIn(v.history.Configurations[:at+1]))
 	}
 	s.Height = height
 	if s.Meter != "" {

@@ -3,8 +3,10 @@ package client
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -381,19 +383,75 @@ func TestAnAssessmentIsAsOfTheBlockThatWasRead(t *testing.T) {
 	})
 }
 
-func TestAFailedReadKeepsTheKnownReveals(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, statetest.Options{})
-	w.certify(w.capture("a", 1)...)
-	w.publish()
-	w.replicas[0].noRegister.Store(true)
-	c := w.open()
-	v, err := c.view(t.Context(), c.replicas.nodes[0])
-	w.must(err)
+func TestAFailedReadOfTheStatementsHidesNone(t *testing.T) {
+	bothWays(t, func(w *world, follow followFunc) {
+		c := w.capture("a", 2)
+		w.certify(c[0])
+		w.publish()
+		f := follow(w, w.open(), "")
+		f.want(1)
 
-	source := &meterSource{reveals: make([]receipt.Stated, 1)} // the next replica may still be at their block
-	err = source.read(t.Context(), v, &subscription{position: &position{Meter: "a"}})
-	if err == nil || len(source.reveals) != 1 {
-		t.Errorf("got %v and %d reveals, want an error and 1 reveal", err, len(source.reveals))
+		w.do(func(n *statetest.Network) {
+			recordCanary(n, "test", c[1])
+			n.Accept(n.Sign(n.Table("br"), statetest.Body()))
+		})
+		for _, r := range w.replicas[1:] {
+			r.noRegister.Store(true)
+		}
+		w.publish()
+		if a := f.want(2).Assessment; a.Outcome != receipt.OutcomeCanary {
+			w.Errorf("the outcome is %s, want canary", a.Outcome)
+		}
+	})
+}
+
+func TestFollowingWaitsForARecentReplica(t *testing.T) {
+	bothWays(t, func(w *world, follow followFunc) {
+		w.config.MaxAge = 0
+		w.certify(w.capture("a", 1)...)
+		w.publish()
+		c := w.open()
+		c.config.Timeout = 1
+		w.do(func(n *statetest.Network) {
+			n.Accept(n.Sign(n.BrokenSeal("a", 1), statetest.Body()))
+		})
+		last := w.replicas[3]
+		polls := last.polls.Load()
+		go func() {
+			testwait.Until(w, "the client has retried", func() error {
+				return testwait.Want(last.polls.Load() > polls+3, "it has not")
+			})
+			w.do(func(n *statetest.Network) { n.NowUnix = time.Now().Unix() })
+			w.publish(last)
+		}()
+		if a := follow(w, c, "").want(1).Assessment; a.Outcome != receipt.OutcomeContested {
+			w.Errorf("the outcome is %s, want contested", a.Outcome)
+		}
+	})
+}
+
+func TestASlowCallerGetsRecentAssessments(t *testing.T) {
+	t.Parallel()
+	for _, read := range []func(*Client) iter.Seq2[*Measurement, error]{
+		func(c *Client) iter.Seq2[*Measurement, error] { return c.FollowAll(t.Context(), "") },
+		func(c *Client) iter.Seq2[*Measurement, error] { return c.Follow(t.Context(), "a", "") },
+		func(c *Client) iter.Seq2[*Measurement, error] {
+			return c.Measurements(t.Context(), "a", time.Time{}, time.Time{})
+		},
+	} {
+		w := newWorld(t, statetest.Options{})
+		w.certify(w.capture("a", 2)...)
+		w.publish()
+		c := w.open()
+		f := w.pull(read(c))
+		f.want(1)
+
+		w.do(func(n *statetest.Network) { n.Accept(n.Sign(n.BrokenSeal("a", 1), statetest.Body())) })
+		w.do(func(n *statetest.Network) { n.NowUnix = time.Now().Unix() })
+		w.publish()
+		c.config.MaxAge = time.Hour // the view of the first measurement is now too old
+		if a := f.want(2).Assessment; a.Outcome != receipt.OutcomeContested {
+			t.Errorf("the outcome is %s, want contested", a.Outcome)
+		}
 	}
 }

@@ -18,18 +18,17 @@ type blockSource struct {
 	statements statementIndex
 }
 
-func (b *blockSource) read(ctx context.Context, v *view, s *subscription) (err error) {
-	head := v.ledger.Head
+func (b *blockSource) read(ctx context.Context, v *replicaView, s *subscription) (err error) {
+	head := v.Ledger.Head
 	at := b.at
 	b.at = nil                                // an error leaves it unusable
 	if at == nil || b.config != head.Config { // a recovery may have dropped blocks after the last measurement
-		if at, err = v.ledger.Before(ctx, s.Height); err != nil {
+		if at, err = v.Ledger.Before(ctx, s.Height); err != nil {
 			return err
 		}
 	}
 
-	updated := false // a round without a measurement needs no statements
-	for block, err := range v.ledger.Continue(ctx, at, math.MaxUint64, blocks.Records) {
+	for block, err := range v.Ledger.Continue(ctx, at, math.MaxUint64, blocks.Records) {
 		if err != nil {
 			return err
 		}
@@ -38,13 +37,7 @@ func (b *blockSource) read(ctx context.Context, v *view, s *subscription) (err e
 			if record.Kind(leaf.Record) != record.KindMeasurement || index <= s.Index {
 				continue
 			}
-			if !updated {
-				if err := b.statements.update(ctx, v); err != nil {
-					return err
-				}
-				updated = true
-			}
-			m, err := b.decode(index, leaf.Record)
+			m, err := b.decode(ctx, v, index, leaf.Record)
 			if err != nil {
 				return fmt.Errorf("record %d: %w", index, err)
 			}
@@ -58,14 +51,10 @@ func (b *blockSource) read(ctx context.Context, v *view, s *subscription) (err e
 	return nil
 }
 
-func (b *blockSource) decode(index uint64, leaf []byte) (*Measurement, error) {
+func (b *blockSource) decode(ctx context.Context, v *replicaView, index uint64, leaf []byte) (*Measurement, error) {
 	m, err := receipt.ParseMeasurement(leaf)
 	if err != nil {
 		return nil, err
 	}
-	reading, err := b.statements.reader.Read(m, index)
-	if err != nil {
-		return nil, err
-	}
-	return newMeasurement(index, m, reading), nil
+	return b.statements.assess(ctx, v, m, index)
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"encoding/json"
 	"fmt"
+	"iter"
 	"math/rand/v2"
 	"reflect"
 	"testing"
@@ -36,9 +37,9 @@ func TestFollowAllFetchesNoBundle(t *testing.T) {
 	}
 }
 
-// Measurements derives each reading from a bundle. FollowAll must give the same, whether it has just loaded the
+// Measurements derives each reading from a bundle. A follower must give the same, whether it has just loaded the
 // statements or has added them block by block.
-func TestFollowAllAgreesWithTheBundles(t *testing.T) {
+func TestFollowingAgreesWithTheBundles(t *testing.T) {
 	t.Parallel()
 	seen := map[string]bool{}
 	for seed := range uint64(4) {
@@ -58,9 +59,12 @@ func TestFollowAllAgreesWithTheBundles(t *testing.T) {
 			}
 			w.publish()
 			want := w.readingsFromBundles(c)
-			running.at = nil // it reads all measurements again, and keeps its statements
-			w.compare(c, running, want)
-			w.compare(c, new(blockSource), want)
+			w.compare(w.readSource(c, running), want)
+			w.compare(c.CatchUp(t.Context(), AllMeters, ""), want)
+			w.compare(func(yield func(*Measurement, error) bool) {
+				c.CatchUp(t.Context(), "a", "")(yield)
+				c.CatchUp(t.Context(), "b", "")(yield)
+			}, want)
 			for _, m := range want {
 				seen[string(m.Assessment.Outcome)] = true
 				seen["table"] = seen["table"] || m.Considered.Table != nil && m.Considered.Table.ReplacedFrom != ""
@@ -92,13 +96,9 @@ func TestFollowAllForgetsDroppedStatements(t *testing.T) {
 		c := w.open()
 		running := new(blockSource)
 		check := func(want receipt.Outcome) {
-			running.at = nil
-			c.follow(w.patience(), "", "", running, func(m *Measurement, err error) bool {
-				if err != nil || m.Assessment.Outcome != want {
-					t.Errorf("got %+v, %v; want the outcome %s", m, err, want)
-				}
-				return false
-			})
+			if got := w.pull(w.readSource(c, running)).want(1).Assessment.Outcome; got != want {
+				t.Errorf("the outcome is %s, want %s", got, want)
+			}
 		}
 		check(receipt.OutcomeContested)
 
@@ -124,11 +124,23 @@ func (w *world) readingsFromBundles(c *Client) map[uint64]*Measurement {
 	return all
 }
 
-// compare checks that a source delivers the wanted readings.
-func (w *world) compare(c *Client, from *blockSource, want map[uint64]*Measurement) {
+// readSource reads all measurements again from a source, which keeps its statements.
+func (w *world) readSource(c *Client, from *blockSource) iter.Seq2[*Measurement, error] {
+	return func(yield func(*Measurement, error) bool) {
+		from.at = nil
+		c.subscribe("", "", yield, func(s *subscription) error {
+			s.source = from
+			_, err := s.readToEnd(w.patience(), &c.replicas, untilTimeout)
+			return err
+		})
+	}
+}
+
+// compare checks that a sequence has the wanted readings.
+func (w *world) compare(all iter.Seq2[*Measurement, error], want map[uint64]*Measurement) {
 	w.Helper()
 	left := len(want)
-	c.follow(w.patience(), "", "", from, func(m *Measurement, err error) bool {
+	for m, err := range all {
 		w.must(err)
 		got := m.Reading
 		wanted := want[m.Index].Reading
@@ -142,8 +154,10 @@ func (w *world) compare(c *Client, from *blockSource, want map[uint64]*Measureme
 			w.Fatalf("record %d:\n got %s\nwant %s", m.Index, asJSON(got), asJSON(wanted))
 		}
 		left--
-		return left > 0
-	})
+	}
+	if left != 0 {
+		w.Errorf("got %d measurements, want %d", len(want)-left, len(want))
+	}
 }
 
 func asJSON(v any) string {

@@ -7,14 +7,14 @@ import (
 	"slices"
 
 	"github.com/lacre-metrology/lacre/audit/measurements"
-	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 )
 
 const (
-	maxPlanned = 1 << 17 // measurements in one round; planning holds at most twice as many, of 16 bytes each
+	maxPlanned = 1 << 17 // measurements in one plan; planning holds at most twice as many, of 16 bytes each
 	windowSize = 500     // measurements that are verified and held before they are delivered
 	listedPage = 1000
 )
@@ -24,73 +24,125 @@ var everyCounter = measurements.Counters{{First: 1, Last: maxCounter}}
 // meterSource reads the measurements of one meter. A replica lists them in counter order, so each round first plans
 // the ledger order from an unverified list. It then verifies one window of that plan at a time.
 type meterSource struct {
-	admin   digest.Digest // running digest of the statements when reveals was read
-	reveals []receipt.Stated
+	statements statementIndex
 }
 
 // planned is a measurement as a replica lists it.
 type planned struct{ index, counter uint64 }
 
-func (m *meterSource) read(ctx context.Context, v *view, s *subscription) error {
-	plan, err := v.plan(ctx, s.Meter, s.Counters)
-	if err != nil || len(plan) == 0 {
-		return err
-	}
-	if admin := v.ledger.Head.Admin; admin != m.admin {
-		reveals, err := v.reveals(ctx)
+func (m *meterSource) read(ctx context.Context, v *replicaView, s *subscription) error {
+	for {
+		plan, err := v.plan(ctx, s.Meter, s.Counters)
 		if err != nil {
 			return err
 		}
-		m.reveals = reveals
-		m.admin = admin
-	}
-
-	for window := range slices.Chunk(plan, windowSize) {
-		rows, err := m.verify(ctx, v, s.Meter, window)
-		if err != nil {
-			return err
-		}
-		for _, row := range rows {
-			if row.Record < s.Index {
-				s.client.config.Logger.WarnContext(ctx, "a replica had omitted a measurement", "meter", s.Meter,
-					"counter", row.Counter, "index", row.Record)
-			}
-			if err := s.deliver(ctx, v, newMeasurement(row.Record, row.Measurement, &row.Reading), 0); err != nil {
+		for window := range slices.Chunk(plan, windowSize) {
+			if err := m.deliver(ctx, v, s, window); err != nil {
 				return err
 			}
+		}
+		if len(plan) < maxPlanned {
+			return nil
+		}
+	}
+}
+
+// deliver verifies the measurements of a window, and delivers them in its order.
+func (m *meterSource) deliver(ctx context.Context, v *replicaView, s *subscription, window []planned) error {
+	receipts, err := v.receipts(ctx, s.Meter, window)
+	if err != nil {
+		return err
+	}
+	for _, r := range receipts {
+		index := r.Proof.Index
+		measurement, err := m.statements.assess(ctx, v, r.Measurement, index)
+		if err != nil {
+			return fmt.Errorf("record %d: %w", index, err)
+		}
+		if index < s.Index {
+			s.client.config.Logger.WarnContext(ctx, "a replica had omitted a measurement", "meter", s.Meter,
+				"counter", measurement.Counter, "index", index)
+		}
+		if err := s.deliver(ctx, v, measurement, 0); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// verify returns the verified rows of a window, in its order.
-func (m *meterSource) verify(ctx context.Context, v *view, meter string,
-	window []planned) ([]*measurements.Row, error) {
+// receipts returns the verified receipts of a window, in its order.
+func (v *replicaView) receipts(ctx context.Context, meter string, window []planned) ([]*receipt.Receipt, error) {
 	var wanted measurements.Counters
 	for _, p := range window {
 		wanted = wanted.With(measurements.Span{First: p.counter, Last: p.counter})
 	}
-	reader := measurements.New(v, measurements.Options{Trust: v.history.Trust, Meter: meter,
-		Have: everyCounter.Without(wanted), Reveals: m.reveals, RequireSettled: true})
-	var rows []*measurements.Row
-	for row, err := range reader.Rows(ctx) {
-		if err != nil {
+	files := make(map[uint64][]byte) // by counter
+	for _, span := range wanted {
+		if err := v.fetchReceipts(ctx, meter, span, files); err != nil {
 			return nil, err
 		}
-		rows = append(rows, row)
 	}
 
-	slices.SortFunc(rows, func(a, b *measurements.Row) int { return cmp.Compare(a.Record, b.Record) })
-	matches := func(row *measurements.Row, p planned) bool { return p == planned{row.Record, row.Counter} }
-	if !slices.EqualFunc(rows, window, matches) {
-		return nil, fmt.Errorf("%w: its receipts do not match its list of records %d to %d", blocks.ErrRefuted,
-			window[0].index, window[len(window)-1].index)
+	verifier := v.verifier()
+	receipts := make([]*receipt.Receipt, len(window))
+	for i, p := range window {
+		r, report := verifier.Receipt(files[p.counter])
+		if report.Verdict != receipt.Verified {
+			return nil, fmt.Errorf("the receipt of counter %d is %s: %s", p.counter, report.Verdict, report.Conclusion)
+		}
+		if r.Sample.MeterID != meter || p != (planned{r.Proof.Index, r.Sample.Counter}) {
+			return nil, fmt.Errorf("%w: it lists counter %d as record %d, but sent the receipt of record %d with "+
+				"counter %d of meter %s", blocks.ErrRefuted, p.counter, p.index, r.Proof.Index, r.Sample.Counter,
+				r.Sample.MeterID)
+		}
+		receipts[i] = r
 	}
-	return rows, nil
+	return receipts, v.settle(ctx, receipts)
+}
+
+// fetchReceipts adds the unverified receipts of a span of counters to files.
+func (v *replicaView) fetchReceipts(ctx context.Context, meter string, span measurements.Span,
+	files map[uint64][]byte) error {
+	request := &ledgerv1.ListMeasuredValuesRequest{MeterId: meter, FromCounter: span.First, UntilCounter: span.Last,
+		PageSize: windowSize, WithReceipts: true}
+	for range windowSize { // a faulty replica could send pages without end
+		page, err := v.ListMeasuredValues(ctx, request)
+		if err != nil {
+			return err
+		}
+		for _, listed := range page.GetMeasurements() {
+			if counter := listed.GetCounter(); counter >= span.First && counter <= span.Last {
+				files[counter] = listed.GetReceipt()
+			}
+		}
+		request.PageToken = page.GetNextPageToken()
+		if request.GetPageToken() == "" {
+			break
+		}
+	}
+	return nil
+}
+
+// settle checks that the ledger begins with the tree of each receipt whose signers have been replaced (rule B6).
+func (v *replicaView) settle(ctx context.Context, receipts []*receipt.Receipt) error {
+	var trees []tlog.Checkpoint
+	for _, r := range receipts {
+		if v.Trust.Replaced(r.Proof.Certificate) {
+			trees = append(trees, r.Proof.Certificate.Checkpoint)
+		}
+	}
+	var settler blocks.Settler
+	settler.Prepare(ctx, v, v.Trust, trees)
+	for _, tree := range trees {
+		if err := settler.Settle(ctx, v, v.Trust, tree); err != nil {
+			return fmt.Errorf("a receipt under replaced keys: %w", err)
+		}
+	}
+	return nil
 }
 
 // plan returns the view's first measurements of a meter in ledger order, except those with the given counters.
-func (v *view) plan(ctx context.Context, meter string, have measurements.Counters) ([]planned, error) {
+func (v *replicaView) plan(ctx context.Context, meter string, have measurements.Counters) ([]planned, error) {
 	status, err := v.GetMeter(ctx, &ledgerv1.GetMeterRequest{MeterId: meter})
 	if err != nil {
 		return nil, err
@@ -120,8 +172,8 @@ func (v *view) plan(ctx context.Context, meter string, have measurements.Counter
 }
 
 // listSpan calls visit for each measurement of the view whose counter is in a span.
-func (v *view) listSpan(ctx context.Context, meter string, span measurements.Span, visit func(planned)) error {
-	for listed := uint64(0); listed < v.ledger.Head.Size; { // a faulty replica could list without end
+func (v *replicaView) listSpan(ctx context.Context, meter string, span measurements.Span, visit func(planned)) error {
+	for listed := uint64(0); listed < v.Ledger.Head.Size; { // a faulty replica could list without end
 		page, err := v.ListMeasurements(ctx, &ledgerv1.ListMeasurementsRequest{MeterId: meter, FromCounter: span.First,
 			PageSize: uint32(min(span.Last-span.First, listedPage-1) + 1)})
 		if err != nil {
@@ -136,7 +188,7 @@ func (v *view) listSpan(ctx context.Context, meter string, span measurements.Spa
 			if m.Sample.Counter > span.Last {
 				return nil
 			}
-			if entry.GetIndex() < v.ledger.Head.Size { // a later block may have appeared since the view was opened
+			if entry.GetIndex() < v.Ledger.Head.Size { // a later block may have appeared since the view was opened
 				visit(planned{entry.GetIndex(), m.Sample.Counter})
 			}
 			span.First = m.Sample.Counter + 1
@@ -150,7 +202,7 @@ func (v *view) listSpan(ctx context.Context, meter string, span measurements.Spa
 }
 
 // checkReadable returns the replica's refusal if the caller may not read a meter, even if it has no measurements.
-func (v *view) checkReadable(ctx context.Context, meter string) error {
+func (v *replicaView) checkReadable(ctx context.Context, meter string) error {
 	_, err := v.ListMeasurements(ctx, &ledgerv1.ListMeasurementsRequest{MeterId: meter, PageSize: 1})
 	return err
 }

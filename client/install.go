@@ -22,7 +22,7 @@ import (
 // Install tries every endorser once, and the error names those that failed. Repeating the call is safe.
 func (c *Client) Install(ctx context.Context, module []byte) error {
 	var recipients []recipient
-	err := c.read(ctx, func(v *view) (err error) {
+	err := c.read(ctx, c.present(), func(v *replicaView) (err error) {
 		recipients, err = c.recipients(ctx, v, digest.Plain(module))
 		return err
 	})
@@ -58,12 +58,12 @@ type recipient struct {
 
 // recipients returns the endorsers that may receive a module. It fails for a module without an approval, which an
 // endorser would record as a security event.
-func (c *Client) recipients(ctx context.Context, v *view, module digest.Digest) (list []recipient, _ error) {
-	s, err := v.state(ctx)
+func (c *Client) recipients(ctx context.Context, v *replicaView, module digest.Digest) (list []recipient, _ error) {
+	s, err := v.State(ctx)
 	if err != nil {
 		return nil, err
 	}
-	approved, err := moduleAt(s, module, v.ledger.AsOfUnixNano)
+	approved, err := moduleAt(s, module, v.Ledger.AsOfUnixNano)
 	if err != nil {
 		return nil, err
 	}

@@ -3,13 +3,11 @@ package client
 import (
 	"context"
 	"iter"
-	"slices"
 	"time"
 
-	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/measurements"
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/core/record"
 )
 
 // Measurement is a certified measurement with its decoded values.
@@ -25,13 +23,38 @@ type Measurement struct {
 	// Record is the decoded leaf, with the digests of the raw vector and the evidence.
 	Record *receipt.Measurement `json:"-"`
 
-	// Cursor resumes after this measurement. Only Follow and FollowAll set it.
+	// Cursor resumes after this measurement. Only Follow, FollowAll and CatchUp set it.
 	Cursor Cursor
 }
 
 func newMeasurement(index uint64, m *receipt.Measurement, reading *receipt.Reading) *Measurement {
 	return &Measurement{Meter: m.Sample.MeterID, Counter: m.Sample.Counter, Index: index,
 		CapturedAt: time.Unix(0, m.Sample.CapturedAtUnixNano).UTC(), Reading: *reading, Record: m}
+}
+
+// Measurement returns a meter's measurement with a counter, with its current assessment. The reason is NOT_FOUND if no
+// replica has it.
+func (c *Client) Measurement(ctx context.Context, meter string, counter uint64) (*Measurement, error) {
+	if counter == 0 || counter > maxCounter {
+		return nil, reason.New(reason.Malformed, "the counter is %d, want 1 to %d", counter, uint64(maxCounter))
+	}
+	others := everyCounter.Without(measurements.Counters{{First: counter, Last: counter}})
+	var found *Measurement
+	err := c.read(ctx, c.present(), func(v *replicaView) error {
+		if err := v.checkReadable(ctx, meter); err != nil {
+			return err
+		}
+		options := measurements.Options{Trust: v.Trust, Meter: meter, Have: others, RequireSettled: true}
+		for row, err := range measurements.New(v, options).Rows(ctx) {
+			if err != nil {
+				return err
+			}
+			found = newMeasurement(row.Record, row.Measurement, &row.Reading)
+			return nil
+		}
+		return reason.New(reason.NotFound, "meter %.80q has no measurement with counter %d", meter, counter)
+	})
+	return found, err
 }
 
 // Measurements yields a meter's measurements that were captured from one time up to, and not including, another. A
@@ -46,12 +69,9 @@ func (c *Client) Measurements(ctx context.Context, meter string,
 			UntilUnixNano: bound(until)}
 		var have measurements.Counters
 		done := false
-		readFrom := func(v *view) (err error) {
-			options.Trust = v.history.Trust
+		readFrom := func(v *replicaView) error {
+			options.Trust = v.Trust
 			options.Have = have
-			if options.Reveals, err = v.reveals(ctx); err != nil {
-				return err
-			}
 			if err := v.checkReadable(ctx, meter); err != nil {
 				return err
 			}
@@ -63,13 +83,16 @@ func (c *Client) Measurements(ctx context.Context, meter string,
 				if !yield(newMeasurement(row.Record, row.Measurement, &row.Reading), nil) {
 					break
 				}
+				if v.expired() { // the next view continues
+					return nil
+				}
 			}
 			done = true
 			return nil
 		}
 
 		for !done {
-			err := c.read(ctx, func(v *view) error {
+			err := c.read(ctx, c.present(), func(v *replicaView) error {
 				before := have.Count()
 				err := readFrom(v)
 				return c.unlessProgress(ctx, err, have.Count() > before)
@@ -98,17 +121,4 @@ func bound(t time.Time) int64 {
 		return 0
 	}
 	return max(1, int64(t.Sub(time.Unix(0, 0))))
-}
-
-// reveals returns every reveal of a canary test. Without them, a replica could hide that a measurement is a test.
-func (v *view) reveals(ctx context.Context) ([]receipt.Stated, error) {
-	canaries := record.SubjectCanary("")
-	chronicle := history.NewChronicle(history.NoRecord, canaries)
-	s, err := v.state(ctx, chronicle)
-	if err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(chronicle.On(canaries, s.Head().Height), func(st receipt.Stated) bool {
-		return st.Envelope.PayloadType != record.TypeCanaryReveal
-	}), nil
 }

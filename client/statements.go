@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
@@ -23,8 +24,8 @@ func (c *Client) Place(ctx context.Context, subject string) (place statement.Pla
 	if err := checkSubject(subject); err != nil {
 		return place, err
 	}
-	err = c.read(ctx, func(v *view) error {
-		s, err := v.state(ctx)
+	err = c.read(ctx, c.present(), func(v *replicaView) error {
+		s, err := v.State(ctx)
 		if err != nil {
 			return err
 		}
@@ -77,11 +78,11 @@ func (c *Client) Submit(ctx context.Context, signed *envelope.Envelope) (index u
 // proveStatement checks that the certified ledger has a statement at an index.
 func (c *Client) proveStatement(ctx context.Context, index uint64, want digest.Digest) error {
 	var leaf []byte
-	err := c.read(ctx, func(v *view) (err error) {
-		if v.ledger.Head.Size <= index {
-			return behind("it lacks record %d", index)
+	err := c.read(ctx, view.History(), func(v *replicaView) (err error) {
+		if v.Ledger.Head.Size <= index {
+			return view.Behind("it lacks record %d", index)
 		}
-		leaf, _, err = v.ledger.Record(ctx, index)
+		leaf, _, err = v.Ledger.Record(ctx, index)
 		return err
 	})
 	if err != nil {
@@ -99,9 +100,9 @@ func (c *Client) Statements(ctx context.Context, subject string) (list []receipt
 	if err := checkSubject(subject); err != nil {
 		return nil, err
 	}
-	err = c.read(ctx, func(v *view) error {
+	err = c.read(ctx, c.present(), func(v *replicaView) error {
 		chronicle := history.NewChronicle(history.NoRecord, subject)
-		s, err := v.state(ctx, chronicle)
+		s, err := v.State(ctx, chronicle)
 		if err != nil {
 			return err
 		}
@@ -114,7 +115,7 @@ func (c *Client) Statements(ctx context.Context, subject string) (list []receipt
 // Meter is a registered meter.
 type Meter struct {
 	ID       string
-	Standing state.MeterStanding // for a capture at the time of the newest certificate
+	Standing state.MeterStanding // for a capture at the time that Client.AsOf returns
 }
 
 // Meters returns every registered meter, sorted by ID.
@@ -131,7 +132,7 @@ func (c *Client) Meters(ctx context.Context) ([]Meter, error) {
 // Module is a module that has or had an approval.
 type Module struct {
 	Approval *approval.Approval // the newest one
-	Standing state.Standing     // for a capture at the time of the newest certificate
+	Standing state.Standing     // for a capture at the time that Client.AsOf returns
 }
 
 // Modules returns every module that has or had an approval, sorted by digest.
@@ -164,8 +165,8 @@ func moduleAt(s state.View, module digest.Digest, unixNano int64) (Module, error
 func listAll[T any](ctx context.Context, c *Client, prefix string,
 	describe func(s state.View, id string, unixNano int64) (T, error)) ([]T, error) {
 	var all []T
-	err := c.read(ctx, func(v *view) error {
-		s, err := v.state(ctx)
+	err := c.read(ctx, c.present(), func(v *replicaView) error {
+		s, err := v.State(ctx)
 		if err != nil {
 			return err
 		}
@@ -174,7 +175,7 @@ func listAll[T any](ctx context.Context, c *Client, prefix string,
 		}
 		all = nil
 		for _, id := range s.IDs(prefix) {
-			entry, err := describe(s, id, max(v.ledger.AsOfUnixNano, s.Head().BlockTimeUnixNano))
+			entry, err := describe(s, id, max(v.Ledger.AsOfUnixNano, s.Head().BlockTimeUnixNano))
 			if err != nil {
 				return err
 			}

@@ -1,214 +1,143 @@
 package client
 
-// This file verifies a replica's newest block, and follows the network's configurations.
+// This file opens the ledger through package view, one replica at a time.
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
-
-	"google.golang.org/grpc"
 
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/core/governance"
-	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/tlog"
-	"github.com/lacre-metrology/lacre/core/trust"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/internal/reading/blocks"
-	"github.com/lacre-metrology/lacre/platform/follower"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
-// surveyGrace is how long Open waits for further replicas once one has answered.
-const surveyGrace = time.Second
-
-// A view is one replica's ledger up to a block that the quorum in force has certified. The responses of its RPCs are
-// not verified.
-type view struct {
-	ledgerv1.LedgerServiceClient
-	ledger  *blocks.Ledger
+// A replicaView is the view of one replica, whose newest block names the configuration in force.
+type replicaView struct {
+	*view.View
 	history *governance.History
+
+	client *Client
+	node   *node
+	need   view.Need
 }
+
+// AsOf returns the time up to which the client knew the ledger when it last read a replica. It is the time that the
+// result of the preceding call describes, unless other calls run concurrently.
+func (c *Client) AsOf() time.Time { return time.Unix(0, c.asOfUnixNano.Load()).UTC() }
+
+// present returns the need of an answer that a later statement could change.
+func (c *Client) present() view.Need { return view.Present(c.config.MaxAge) }
 
 // read calls f with one replica's view after another until it succeeds. No view is older than an earlier one, so a
 // program reads what it has submitted. The next call begins with the next replica, so that none can keep the client on
 // an old block.
-func (c *Client) read(ctx context.Context, f func(*view) error) error {
+func (c *Client) read(ctx context.Context, need view.Need, f func(*replicaView) error) error {
 	defer c.replicas.ring.Add(1)
-	return c.ask(ctx, &c.replicas, untilTimeout, func(n *node) error {
-		known, floor := c.newest() // concurrent calls may raise the floor while the view is opened
-		v, err := c.view(ctx, n)
+	_, err := c.readFrom(ctx, &c.replicas, untilTimeout, need, f)
+	return err
+}
+
+// readFrom is like read for some replicas, and returns the one that succeeded.
+func (c *Client) readFrom(ctx context.Context, replicas *pool, wait persistence, need view.Need,
+	f func(*replicaView) error) (used *node, err error) {
+	err = c.ask(ctx, replicas, wait, func(n *node) error {
+		v, err := c.openView(ctx, n, need)
 		if err != nil {
 			return err
 		}
-		if v.history == known && v.ledger.Head.Size < floor {
-			return behind("it has %d records, want %d", v.ledger.Head.Size, floor)
-		}
-		c.raiseFloor(v)
+		used = n
 		return f(v)
 	})
+	return used, err
 }
 
-// raiseFloor records that the client has read a view.
-func (c *Client) raiseFloor(v *view) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if v.history == c.history {
-		c.floor = max(c.floor, v.ledger.Head.Size)
-	}
-}
-
-// newest returns the newest verified configurations, and the largest tree size that was read under them.
-func (c *Client) newest() (*governance.History, uint64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.history, c.floor
-}
-
-func (c *Client) configurations() *governance.History {
-	known, _ := c.newest()
-	return known
-}
-
-// view returns a replica's view. It fetches the configurations if the replica's newest block does not match them.
-func (c *Client) view(ctx context.Context, n *node) (*view, error) {
-	replica := ledgerv1.NewLedgerServiceClient(n)
-	v, err := openView(ctx, replica, c.configurations())
-	if errors.Is(err, blocks.ErrUntrusted) || errors.Is(err, errOtherConfiguration) {
-		if err := c.learn(ctx, replica); err != nil {
-			return nil, err
+// confirm calls read until more replicas have succeeded than can be faulty. It is for answers that have no proof. read
+// gets the replicas that have not succeeded yet, and returns the one that has.
+func (c *Client) confirm(read func(*pool) (*node, error)) error {
+	remaining := slices.Clone(c.replicas.nodes)
+	for range tlog.MaxFaulty(len(remaining)) + 1 {
+		used, err := read(&pool{nodes: remaining})
+		if err != nil {
+			return err
 		}
-		v, err = openView(ctx, replica, c.configurations())
+		remaining = slices.DeleteFunc(remaining, func(n *node) bool { return n == used })
 	}
-	if errors.Is(err, errOtherConfiguration) {
-		return nil, behind("%v", err)
-	}
-	return v, err
+	return nil
 }
 
-var errOtherConfiguration = errors.New("its newest block does not name the newest configuration")
-
-func openView(ctx context.Context, replica ledgerv1.LedgerServiceClient, h *governance.History) (*view, error) {
-	ledger, err := blocks.Open(ctx, replica, h.Trust)
+// openView returns a replica's view. It accepts an old one only if no other replica has later blocks.
+func (c *Client) openView(ctx context.Context, n *node, need view.Need) (*replicaView, error) {
+	opened, err := c.network.Open(ctx, need, n.replica())
+	if err == nil && opened.Old() {
+		c.compareReplicas(ctx)
+		opened, err = c.network.Open(ctx, need, n.replica())
+	}
+	if errors.As(err, new(*view.StaleError)) {
+		return nil, reason.New(reason.NotReady, "%v, so it may lack later statements; to accept a state that is "+
+			"older than %s, raise Config.MaxAge", err, c.config.MaxAge)
+	}
 	if err != nil {
 		return nil, err
 	}
-	if ledger.Head.Config != h.InForce().Digest {
-		return nil, errOtherConfiguration
+
+	known := c.network.Configurations()
+	if known.InForce().Digest != opened.Ledger.Head.Config {
+		return nil, view.Behind("its newest block does not name the newest configuration that it proves")
 	}
-	if !blocks.Current(h.Trust, ledger.Certificate) {
-		return nil, fmt.Errorf("block %d: %w", ledger.Head.Height, trust.ErrReplaced)
-	}
-	return &view{LedgerServiceClient: replica, ledger: ledger, history: h}, nil
+	c.asOfUnixNano.Store(opened.Ledger.AsOfUnixNano)
+	return &replicaView{View: opened, history: known, client: c, node: n, need: need}, nil
 }
 
-// survey learns the configurations from all replicas at once, so that a replica that missed a recovery cannot make the
-// client start on the dropped blocks.
+// survey learns the configurations from all replicas, and the block from which the client reads.
 func (c *Client) survey(ctx context.Context) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	results := make(chan error, len(c.replicas.nodes))
+	if err := c.network.Survey(ctx, c.allReplicas()...); err != nil {
+		return fmt.Errorf("no replica serves the network of the trust bundle: %w", err)
+	}
+	c.compareReplicas(ctx)
+	return nil
+}
+
+// compareReplicas opens the view of a replica that is up to date. The network then refuses those that are behind it.
+func (c *Client) compareReplicas(ctx context.Context) {
+	replicas := c.allReplicas()
+	for len(replicas) > 0 {
+		opened, err := c.network.Open(ctx, view.History(), replicas...)
+		if err == nil {
+			c.asOfUnixNano.Store(opened.Ledger.AsOfUnixNano)
+		}
+		if !errors.Is(err, history.ErrRefuted) { // the call that follows reports any other failure
+			return
+		}
+		replicas = replicas[1:] // an answer that does not verify has ended the search
+	}
+}
+
+func (c *Client) allReplicas() (all []view.Replica) {
 	for _, n := range c.replicas.nodes {
-		go func() {
-			err := c.learn(ctx, ledgerv1.NewLedgerServiceClient(n))
-			if err != nil {
-				err = n.named(err)
-			}
-			results <- err
-		}()
+		all = append(all, n.replica())
 	}
-
-	var failures error
-	var enough <-chan time.Time
-	for range c.replicas.nodes {
-		select {
-		case err := <-results:
-			failures = errors.Join(failures, err)
-			if err == nil && enough == nil {
-				enough = time.After(surveyGrace)
-			}
-		case <-enough:
-			return nil
-		}
-	}
-	if enough == nil {
-		return fmt.Errorf("no replica serves the network of the trust bundle: %w", failures)
-	}
-	return nil
+	return all
 }
 
-// learn adopts a replica's configurations if they continue those that the client knows. It refuses a recovery that
-// drops a known configuration, because replaced root keys could have signed it (docs/adr/0039).
-func (c *Client) learn(ctx context.Context, replica ledgerv1.LedgerServiceClient) error {
-	listed, err := follower.Configurations(ctx, replica)
-	if err != nil {
-		return err
-	}
-	offered, err := governance.Verify(listed, c.pinned)
-	if errors.Is(err, governance.ErrGap) {
-		return behind("%v", err)
-	}
-	if err != nil {
-		return err
-	}
+func (n *node) replica() view.Replica { return view.NewReplica(n.address, n) }
 
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.history != nil {
-		known := c.history.Configurations
-		shared := min(len(known), len(offered.Configurations))
-		if offered.Configurations[shared-1].Digest != known[shared-1].Digest {
-			return fmt.Errorf("its configuration %d is not the one that this client has verified; if the network's "+
-				"organisations confirm a recovery, open a new client with their new trust bundle", shared)
-		}
-		if len(offered.Configurations) < len(known) {
-			return behind("it has %d configurations, want %d", len(offered.Configurations), len(known))
-		}
-		if len(offered.Configurations) == len(known) {
-			return nil
-		}
-	}
-	c.history = offered
-	c.floor = 0 // a recovery may shorten the ledger
-	return nil
-}
+// expired reports whether the view has become too old for an answer about the present.
+func (v *replicaView) expired() bool { return v.client.present().CheckAge(v.AsOf()) != nil }
 
-// state returns the proven register at the view's block or a later one, and fills the chronicles up to there.
-func (v *view) state(ctx context.Context, chronicles ...*history.Chronicle) (*follower.Snapshot, error) {
-	s, err := history.Replica{Client: v}.Current(ctx, v.history.NetworkID, chronicles...)
+// reopen returns a later view of the same replica. It fails if the configuration has changed, because a recovery may
+// have dropped what the caller has read from v.
+func (v *replicaView) reopen(ctx context.Context) (*replicaView, error) {
+	later, err := v.client.openView(ctx, v.node, v.need)
 	if err != nil {
 		return nil, err
 	}
-	if head := s.Head(); head.Config != v.ledger.Head.Config || head.Size < v.ledger.Head.Size {
-		return nil, behind("it proves block %d under configuration %s, want block %d under %s", head.Height,
-			head.Config.Short(), v.ledger.Head.Height, v.ledger.Head.Config.Short())
+	if later.Ledger.Head.Config != v.Ledger.Head.Config {
+		return nil, reason.New(reason.NotReady, "the network's configuration changed while the replica was read")
 	}
-	return s, nil
-}
-
-// GetBundle refuses a bundle that is older than the view, because it could hide a statement that contests the value.
-func (v *view) GetBundle(ctx context.Context, request *ledgerv1.GetBundleRequest,
-	options ...grpc.CallOption) (*ledgerv1.GetBundleResponse, error) {
-	response, err := v.LedgerServiceClient.GetBundle(ctx, request, options...)
-	if err != nil {
-		return nil, err
-	}
-	bundle, err := receipt.ParseBundle(response.GetBundle())
-	if err != nil {
-		return nil, fmt.Errorf("the bundle: %w", err)
-	}
-	proof, err := tlog.ParseProof(bundle.GetReceipt())
-	if err != nil {
-		return nil, fmt.Errorf("the bundle's receipt: %w", err)
-	}
-	if size := proof.Certificate.Checkpoint.Size; size < v.ledger.Head.Size {
-		return nil, behind("its bundle covers %d records, want %d", size, v.ledger.Head.Size)
-	}
-	return response, nil
-}
-
-// verifier returns a verifier for many receipts and bundles.
-func (v *view) verifier() receipt.Verifier {
-	return receipt.Verifier{Trust: v.history.Trust, Certificates: new(tlog.Certificates), Brief: true}
+	return later, nil
 }

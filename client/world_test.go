@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"iter"
 	"log/slog"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -51,7 +52,8 @@ func newWorld(t *testing.T, o statetest.Options) *world {
 			w.meters[id] = n.Register(id)
 		})
 	}
-	w.config = Config{TrustFile: filepath.Join(t.TempDir(), "trust"), Logger: slog.New(slog.DiscardHandler)}
+	w.config = Config{TrustFile: filepath.Join(t.TempDir(), "trust"), Logger: slog.New(slog.DiscardHandler),
+		MaxAge: math.MaxInt64} // the ledger's clock begins at statetest.GenesisUnix
 	for _, member := range network.Replicas {
 		r := w.serve(member.ID)
 		w.replicas = append(w.replicas, r)
@@ -167,18 +169,23 @@ type replica struct {
 	bundles   atomic.Pointer[ledgertest.Ledger] // if set, the source of its bundles
 	polls     atomic.Int64
 
-	noRegister  atomic.Bool // fails to prove the register
-	bundleCalls atomic.Int64
+	noRegister       atomic.Bool // fails to prove the register
+	withholdsReveals atomic.Bool // omits the reveals from lists of statements
+	rawVectors       atomic.Bool // adds the raw vector to bundles
+	bundleCalls      atomic.Int64
+	extraCounters    atomic.Uint64 // added to the newest counter of every meter
+	recorded         atomic.Uint64 // see approver
 }
 
-// approver is an approval service that claims to have recorded every statement as record 0.
+// approver is an approval service that claims to have recorded every statement at one index.
 type approver struct {
 	approvalv1.UnimplementedApprovalServiceServer
+	index *atomic.Uint64
 }
 
-func (approver) SubmitStatement(context.Context,
+func (a approver) SubmitStatement(context.Context,
 	*approvalv1.SubmitStatementRequest) (*approvalv1.SubmitStatementResponse, error) {
-	return new(approvalv1.SubmitStatementResponse), nil
+	return &approvalv1.SubmitStatementResponse{Index: a.index.Load()}, nil
 }
 
 // serve starts a replica whose TLS key is derived from a name.
@@ -206,7 +213,7 @@ func (w *world) serve(name string) *replica {
 		rpcserver.Options{Node: key, Allow: allow, Logger: w.config.Logger})
 	w.must(err)
 	ledgerv1.RegisterLedgerServiceServer(server, r)
-	approvalv1.RegisterApprovalServiceServer(server, approver{})
+	approvalv1.RegisterApprovalServiceServer(server, approver{index: &r.recorded})
 	spki := key.SPKI()
 	r.node = Node{Address: server.Addr().String(), SPKI: hex.EncodeToString(spki[:])}
 
@@ -251,6 +258,28 @@ func (r *replica) ListMeasurements(ctx context.Context,
 		return m.Sample.Counter == r.hidden.Load()
 	})
 	return page, nil
+}
+
+func (r *replica) ListStatements(ctx context.Context,
+	request *ledgerv1.ListStatementsRequest) (*ledgerv1.ListStatementsResponse, error) {
+	page, err := r.Replica.ListStatements(ctx, request)
+	if err != nil || !r.withholdsReveals.Load() {
+		return page, err
+	}
+	page.Statements = slices.DeleteFunc(page.Statements, func(listed *ledgerv1.ListedStatement) bool {
+		parsed, _ := record.Parse(listed.GetRecord().GetRecord())
+		return parsed.GetStatement().GetPayloadType() == record.TypeCanaryReveal
+	})
+	return page, nil
+}
+
+func (r *replica) GetMeter(ctx context.Context, request *ledgerv1.GetMeterRequest) (*ledgerv1.GetMeterResponse, error) {
+	response, err := r.Replica.GetMeter(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	response.NewestCounter += r.extraCounters.Load()
+	return response, nil
 }
 
 // at calls f with a measurement's index, or returns NOT_FOUND.
@@ -310,6 +339,13 @@ func (r *replica) GetBundle(_ context.Context,
 	response := new(ledgerv1.GetBundleResponse)
 	return response, at(source, request.GetMeasurement(), func(n *receipttest.Network, index uint64) {
 		bundle := n.BundleWithStanding(index)
+		m, _ := receipt.ParseMeasurement(n.Store.Leaves[index])
+		first := slices.IndexFunc(n.Store.Blocks, func(b state.BlockRef) bool { return b.Config == m.Config })
+		bundle.Config = n.Prove(n.Store.Blocks[first].FirstIndex)
+		if r.rawVectors.Load() && !request.GetWithoutRawVector() {
+			bundle.RawVector = make([]byte, 2*statetest.Channels*statetest.SamplesPerChannel)
+			bundle.RawVector[0] = byte(request.GetMeasurement().GetCounter())
+		}
 		response.RegisterProof = n.RegisterProof(bundle)
 		if len(response.RegisterProof) > 0 {
 			bundle.Standing.Others = nil // the proof does not need them, so these replicas withhold every reveal
