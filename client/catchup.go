@@ -19,8 +19,8 @@ const AllMeters = "*"
 // more measurements, it ends. If it ends without an error, it has yielded every measurement up to a certified block
 // that was at most Config.MaxAge old during the call.
 //
-// It does not wait for a replica for longer than Config.Timeout. Nothing proves that the list of one meter is complete,
-// so for one meter CatchUp ends only when more replicas have nothing to add than can be faulty: two of four.
+// It does not wait for a replica for longer than Config.Timeout. Nothing proves that the list of one meter is
+// complete, so for one meter CatchUp reads more replicas to their end than can be faulty: two of four.
 func (c *Client) CatchUp(ctx context.Context, meter string, after Cursor) iter.Seq2[*Measurement, error] {
 	return func(yield func(*Measurement, error) bool) {
 		selected, err := selectMeter(meter)

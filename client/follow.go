@@ -101,7 +101,8 @@ func (c *Client) subscribe(meter string, after Cursor, yield func(*Measurement, 
 	}
 }
 
-// follow reads from one replica after another, so that none can withhold measurements for long. It returns only errors.
+// follow reads from one replica after another, so that none can withhold measurements for long. It returns only
+// errors.
 func (s *subscription) follow(ctx context.Context) error {
 	replicas := &pool{nodes: s.client.replicas.nodes}
 	pause := busyPoll

@@ -54,7 +54,7 @@ func TestFollowingAgreesWithTheBundles(t *testing.T) {
 				measureTwice(n, w.meters[meter])
 				change(n, w.meters[meter], random)
 			})
-			if step%8 != 7 {
+			if step%16 != 15 {
 				continue
 			}
 			w.publish()

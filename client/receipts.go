@@ -67,11 +67,11 @@ func (c *Client) fetch(ctx context.Context, key *ledgerv1.MeasurementKey,
 	return verified, err
 }
 
-// Verify verifies a receipt or a bundle, and checks that the ledger contains its record. It needs no permission to read
-// the measurement. An error means that the file is not verified, whether it is forged or no replica answered. If no
-// replica is recent, Verify uses the newest state that one has; AsOf returns its time.
+// Verify verifies a receipt or a bundle, and checks that the ledger contains its record. It needs no permission to
+// read the measurement. An error means that the file is not verified, whether it is forged or no replica answered. If
+// no replica is recent, Verify uses the newest state that one has; AsOf returns its time.
 //
-// Verify neither runs the module nor decides whether the value may be used. Measurements returns the current
+// Verify neither runs the module nor decides whether the value may be used. Measurement returns the current
 // assessment, and package audit/receiptfile recomputes a bundle offline.
 func (c *Client) Verify(ctx context.Context, file []byte) (*receipt.Receipt, error) {
 	var verified *receipt.Receipt

@@ -273,7 +273,8 @@ func (r *replica) ListStatements(ctx context.Context,
 	return page, nil
 }
 
-func (r *replica) GetMeter(ctx context.Context, request *ledgerv1.GetMeterRequest) (*ledgerv1.GetMeterResponse, error) {
+func (r *replica) GetMeter(ctx context.Context,
+	request *ledgerv1.GetMeterRequest) (*ledgerv1.GetMeterResponse, error) {
 	response, err := r.Replica.GetMeter(ctx, request)
 	if err != nil {
 		return nil, err

@@ -40,8 +40,8 @@ func TestReadingAFleet(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	dir := filepath.Join(t.TempDir(), "net")
 	measurements := samplesOfEachMeter * *fleetMeters
-	runToEnd(t, io.Discard, "lacre", "bench", "grid", "--meters", strconv.Itoa(*fleetMeters), "--shuffle", "--direct", "0",
-		"--replicas", "1", "--endorsers", "1", "--endorsements", "1", "--keep", "--network", dir)
+	runToEnd(t, io.Discard, "lacre", "bench", "grid", "--meters", strconv.Itoa(*fleetMeters), "--shuffle",
+		"--direct", "0", "--replicas", "1", "--endorsers", "1", "--endorsements", "1", "--keep", "--network", dir)
 	serve(t, dir)
 
 	ctx, stop := context.WithCancel(t.Context())
