@@ -54,8 +54,7 @@ func (v *View) failoverConn(order *failover.Order, replicas []Replica) *failover
 		conn := &standby{view: v, replica: r}
 		conn.admitted.Store(r.Name == v.replica.Name)
 		watchers[r.Name] = r.Watch
-		all.Replicas = append(all.Replicas,
-			failover.Replica{Name: r.Name, Conn: conn, Client: ledgerv1.NewLedgerServiceClient(conn)})
+		all.Replicas = append(all.Replicas, failover.Over(r.Name, conn))
 	}
 	return all
 }

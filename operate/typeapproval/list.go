@@ -61,6 +61,26 @@ func List(ctx context.Context, client approvalv1.ApprovalServiceClient, at time.
 	return list, nil
 }
 
+// ListOn is like List but reads a certified ledger.
+func ListOn(ledger *follower.Snapshot, at time.Time) ([]Listed, error) {
+	var all []*approvalv1.Approval
+	err := eachOn(ledger, func(id digest.Digest, known *statev1.Algorithm, _ *approval.Approval) {
+		all = append(all, &approvalv1.Approval{Algorithm: id.Bytes(), Statement: known.GetApproval(),
+			Payload: known.GetApprovalPayload(), Withdrawn: known.GetWithdrawn(), Suspensions: known.GetSuspensions(),
+			SupersededAtUnixNano: known.GetSupersededAtUnixNano(), Successor: known.GetSuccessor()})
+	})
+	if err != nil {
+		return nil, err
+	}
+	list := make([]Listed, len(all))
+	for i, listed := range all {
+		if list[i], err = describeApproval(listed, at); err != nil {
+			return nil, err
+		}
+	}
+	return list, nil
+}
+
 func describeApproval(listed *approvalv1.Approval, at time.Time) (Listed, error) {
 	p, err := approval.Parse(listed.GetPayload())
 	if err != nil {

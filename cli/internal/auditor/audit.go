@@ -19,10 +19,10 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/tlog"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerblocks "github.com/lacre-metrology/lacre/internal/reading/blocks"
 	"github.com/lacre-metrology/lacre/internal/reading/failover"
-	"github.com/lacre-metrology/lacre/operate/change"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/sandbox"
 )
 
@@ -165,9 +165,9 @@ func runAudit(ctx context.Context, a *base.App, r *auditRun) error {
 		rehashed.Stop()
 		ended = base.WithoutCold(ended, r.cold)
 	default:
-		ended = r.atReplica(ctx, a, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-			options.Trust = change.Newer(ctx, client, options.Trust)
-			outcome, err = source.AuditReplica(ctx, client, options, follow)
+		ended = r.atReplica(ctx, a, options.Trust, func(ctx context.Context, v *view.View) (err error) {
+			options.Trust = v.Trust
+			outcome, err = source.AuditReplica(ctx, v, options, follow)
 			return err
 		})
 	}
@@ -267,8 +267,8 @@ func (r *auditRun) options(ctx context.Context, a *base.App) (o audit.Options, e
 
 // atReplica calls f with the replica that --ledger names, or with the network's replicas. It prints which replica
 // serves the ledger and why another failed. A replica that reports damage ends the audit.
-func (r *auditRun) atReplica(ctx context.Context, a *base.App,
-	f func(context.Context, ledgerv1.LedgerServiceClient) error) (damage error) {
+func (r *auditRun) atReplica(ctx context.Context, a *base.App, pinned *trust.Bundle,
+	f func(context.Context, *view.View) error) (damage error) {
 	if err := r.At(r.Ledger); err != nil {
 		return err
 	}
@@ -287,6 +287,6 @@ func (r *auditRun) atReplica(ctx context.Context, a *base.App,
 			a.Say("reading from replica %s", address)
 		}
 	}
-	err := r.Replica(ctx, f)
+	err := r.Audit().Trusting(pinned).View(ctx, f)
 	return cmp.Or(damage, err)
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/source"
 	"github.com/lacre-metrology/lacre/audit/tiles"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 
@@ -63,8 +63,8 @@ func (r *auditRun) overTiles(ctx context.Context, a *base.App, reader tiles.Read
 		return report, errors.Join(err, archive.Close())
 	}
 	var report *audit.Report
-	err = r.atReplica(ctx, a, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-		report, err = audit.Run(ctx, tiles.WithRaw(records, source.Replica(client)), o)
+	err = r.atReplica(ctx, a, o.Trust, func(ctx context.Context, v *view.View) (err error) {
+		report, err = audit.Run(ctx, tiles.WithRaw(records, source.Replica(v)), o)
 		return err
 	})
 	return report, err

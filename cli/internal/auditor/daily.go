@@ -20,11 +20,11 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	ledgerblocks "github.com/lacre-metrology/lacre/internal/reading/blocks"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 // NewDaily returns the command "lacre daily".
@@ -154,8 +154,8 @@ func runDailyWrite(ctx context.Context, a *base.App, r *dailyRun, dir string) (e
 	bar := blocksBar(a, &o)
 	defer bar.Stop()
 	days, provisional := 0, 0
-	err = r.Ask(ctx, r.Ledger, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		return indexer.Read(ctx, client, o, func(day *indexer.Day) error {
+	err = r.Audited().Ask(ctx, r.Ledger, func(ctx context.Context, v *view.View) error {
+		return indexer.Read(ctx, v, o, func(day *indexer.Day) error {
 			if err := d.Write(day); err != nil {
 				return err
 			}
@@ -307,8 +307,8 @@ func (r *dailyRun) compare(ctx context.Context, a *base.App, d *indexer.Director
 	bar := blocksBar(a, &o)
 	defer bar.Stop()
 
-	return r.Ask(ctx, r.Ledger, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		return indexer.Read(ctx, client, o, func(day *indexer.Day) error {
+	return r.Audited().Ask(ctx, r.Ledger, func(ctx context.Context, v *view.View) error {
+		return indexer.Read(ctx, v, o, func(day *indexer.Day) error {
 			at := slices.Index(result.NotCompared, day.Summary.Day)
 			if at < 0 || day.Summary.Provisional || !d.Has(day.Summary.Day) {
 				return nil

@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
@@ -136,9 +137,9 @@ func (r *eventsRun) proven(ctx context.Context, o events.Options) (list *events.
 	if r.State != "" {
 		return nil, nil
 	}
-	err = r.Open(ctx, r.Ledger, func(*datadir.Archive) error { return nil },
-		func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-			list, err = events.Proven(ctx, client, o)
+	err = r.Audited().Open(ctx, r.Ledger, func(*datadir.Archive) error { return nil },
+		func(ctx context.Context, v *view.View) (err error) {
+			list, err = events.Proven(ctx, v, o)
 			return err
 		})
 	switch {
@@ -157,14 +158,14 @@ func (r *eventsRun) proven(ctx context.Context, o events.Options) (list *events.
 // publicEvents prints the events that can be read without access to measurements.
 func publicEvents(ctx context.Context, a *base.App, r *eventsRun, o events.Options) error {
 	var known *events.Public
-	err := r.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+	err := r.History().Trusting(o.Trust).Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
 		known, err = events.Told(ctx, client, o)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	snapshot, err := r.Certified(ctx, known.NetworkID.String(), known.Seen)
+	snapshot, err := r.History().Trusting(o.Trust).Certified(ctx, known.NetworkID.String(), known.Seen)
 	if err != nil {
 		return err
 	}

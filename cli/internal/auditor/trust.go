@@ -87,7 +87,7 @@ func fetchTrust(ctx context.Context, t *base.Target, f *base.TrustFlags) (bundle
 		return f.RequiredOr(t,
 			base.Usage("no trust bundle: give --trust FILE, --network DIR, or --server HOST:PORT with --spki HEX"))
 	}
-	err = t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+	err = t.Audit().Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		response, err := client.GetTrust(ctx, &ledgerv1.GetTrustRequest{})
 		if err != nil {
 			return err

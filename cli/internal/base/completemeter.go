@@ -56,7 +56,7 @@ func completeBy(c *cobra.Command, begun string,
 	ask func(context.Context, ledgerv1.LedgerServiceClient) ([]string, error)) ([]string, cobra.ShellCompDirective) {
 	var names []string
 	t := Target{Dir: c.Flag("network").Value.String(), Patience: Patience{Wait: completing}}
-	err := t.Replica(c.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+	err := t.History().Replica(c.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		var err error
 		names, err = ask(ctx, client)
 		return err

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
@@ -18,11 +19,11 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/connect/calltimeout"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/reading/failover"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -37,9 +38,16 @@ type Target struct {
 	spki   string // --spki
 	As     string // --as
 	Patience
-	Watch func(address string, err error) // see failover.Conn
+	Watch func(address string, err error) // see view.Replica
 
-	fromBook bool // Server and spki come from an address book, so the key may be outdated
+	fromBook bool           // Server and spki come from an address book, so the key may be outdated
+	stale    *time.Duration // --stale; nil if the command lacks the flag
+	run      *invocation    // nil if no command declared the target's flags
+}
+
+// Directory returns a target for the nodes of t's network directory, whichever node --server names.
+func (t *Target) Directory() *Target {
+	return &Target{Dir: t.Dir, As: t.As, Patience: t.Patience, stale: t.stale, run: t.run}
 }
 
 // Flags declares --network, --server, --spki and --timeout.
@@ -51,6 +59,7 @@ func (t *Target) Flags(c *cobra.Command) {
 
 // Where is like Flags but omits --timeout.
 func (t *Target) Where(c *cobra.Command) {
+	t.run = &invocation{stderr: c.ErrOrStderr, networks: map[string]*view.Network{}}
 	NetworkVar(c, &t.Dir, NetworkUsage)
 	addressVar(c.Flags(), &t.Server, "server", "HOST:PORT of the node to use (default: a node from the network "+
 		"directory)")
@@ -159,49 +168,32 @@ func (t *Target) Endpoint(role recordv1.Role) (address string, spki identity.SPK
 	return all[0].Address, all[0].SPKI, nil
 }
 
-// orders has a *failover.Order for each list of endpoints, so that all calls of a command avoid a replica that failed.
+// orders has a *failover.Order for each list of endpoints, so that all calls of a command avoid a node that failed.
 var orders sync.Map
 
-// Call calls f with a connection that fails over among the nodes with the given role. It authenticates to replicas
-// with the reader's key, if there is one, and connects anonymously to all other nodes.
+// Call calls f with an anonymous connection that fails over among the nodes with the given role. Replicas are read
+// through a [Ledger] instead.
 func (t *Target) Call(ctx context.Context, role recordv1.Role, f func(context.Context,
-	grpc.ClientConnInterface) error) (err error) {
-	var o rpcclient.Options
+	grpc.ClientConnInterface) error) error {
 	if role == recordv1.Role_ROLE_REPLICA {
-		if o.Node, err = t.Reader(); err != nil {
-			return err
-		}
+		return errors.New("a replica can be read only through a view")
 	}
 	ctx, done := context.WithCancel(ctx)
 	defer done()
-	c, err := t.connect(ctx, role, o)
+	all, err := t.InForce(ctx, role)
 	if err != nil {
 		return err
 	}
-	return f(ctx, c)
-}
-
-// connect returns one connection to all nodes with a role, which closes when ctx ends. Nodes other than replicas
-// answer GetStatus with UNIMPLEMENTED, which still shows that they are reachable.
-func (t *Target) connect(ctx context.Context, role recordv1.Role, o rpcclient.Options) (*failover.Conn, error) {
-	all, err := t.Endpoints(role)
-	if role != recordv1.Role_ROLE_REPLICA { // an ended replica falls behind, so the connection avoids it anyway
-		all, err = t.InForce(ctx, role)
-	}
-	if err != nil {
-		return nil, err
-	}
 	order, _ := orders.LoadOrStore(fmt.Sprint(all), new(failover.Order))
-	c := &failover.Conn{Order: order.(*failover.Order), Watch: t.Watch} //nolint:errcheck // the only type stored.
+	c := &failover.Conn{Order: order.(*failover.Order)} //nolint:errcheck // the only type stored.
 	for _, e := range all {
-		connection, err := t.Dial(ctx, e, o)
+		connection, err := t.Dial(ctx, e, rpcclient.Options{})
 		if err != nil {
-			return nil, err
+			return err
 		}
-		c.Replicas = append(c.Replicas, failover.Replica{Name: e.Address, Conn: connection,
-			Client: ledgerv1.NewLedgerServiceClient(connection)})
+		c.Replicas = append(c.Replicas, failover.Over(e.Address, connection))
 	}
-	return c, nil
+	return f(ctx, c)
 }
 
 // Dial returns a connection to one node, on which every RPC has a timeout. The connection closes when ctx ends.
@@ -218,13 +210,6 @@ func (t *Target) Dial(ctx context.Context, e Endpoint, o rpcclient.Options) (grp
 	}
 	context.AfterFunc(ctx, func() { _ = connection.Close() }) // Close fails only if it is called twice
 	return calltimeout.Wrap(connection, e.Address, wait), nil
-}
-
-// Replica calls f with a client of the replicas.
-func (t *Target) Replica(ctx context.Context, f func(context.Context, ledgerv1.LedgerServiceClient) error) error {
-	return t.Call(ctx, recordv1.Role_ROLE_REPLICA, func(ctx context.Context, c grpc.ClientConnInterface) error {
-		return f(ctx, ledgerv1.NewLedgerServiceClient(c))
-	})
 }
 
 // Approver calls f with a client of the approval services.
@@ -259,10 +244,11 @@ func (t *Target) Desk(user drafting.User) *drafting.Desk {
 	network, err := t.Network() // a call that needs the network reports the error
 	var replicas drafting.Network
 	if network != nil && t.Server != "" {
-		replicas = &Target{Dir: t.Dir, As: t.As, Patience: t.Patience}
+		replicas = t.Directory().History()
 	}
-	return &drafting.Desk{Network: t, Replicas: replicas, User: user, NoCertificate: netdir.SimulatedCertificate,
-		UsualPolicy: "2 of (" + strings.Join(netdir.EndorsingOrganisations(), ", ") + ")",
-		NoReplica:   err != nil || network == nil || t.Server != "",
-		Simulated:   network != nil && network.Name == tlog.DevelopmentName}
+	return &drafting.Desk{Network: t.History(), Present: t.Present(), Replicas: replicas, User: user,
+		NoCertificate: netdir.SimulatedCertificate,
+		UsualPolicy:   "2 of (" + strings.Join(netdir.EndorsingOrganisations(), ", ") + ")",
+		NoReplica:     err != nil || network == nil || t.Server != "",
+		Simulated:     network != nil && network.Name == tlog.DevelopmentName}
 }

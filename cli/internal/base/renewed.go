@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/core/digest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -99,9 +100,7 @@ func (t *Target) readRoster(ctx context.Context, network *netdir.Network) (*rost
 	query := roster.Query{NetworkID: networkID, Trust: bundle, Timeout: min(wait, rosterTimeout)}
 	query.State = func(ctx context.Context, client ledgerv1.LedgerServiceClient,
 		progress func(uint64)) (*follower.Snapshot, error) {
-		replica := Present(client)
-		replica.Progress = progress
-		return replica.Current(ctx, networkID)
+		return history.Replica{Client: client, Cache: CacheDir(), Progress: progress}.Current(ctx, networkID)
 	}
 	for _, node := range network.Nodes {
 		query.Pins = append(query.Pins, node.SPKI)

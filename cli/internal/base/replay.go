@@ -16,11 +16,13 @@ import (
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/audit/source"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 
@@ -37,6 +39,8 @@ type ReplayRun struct {
 	// Seeker is a client of the open ledger, for readers that need only the blocks of a period. It is nil if the user
 	// asked for a saved state, which needs a replay.
 	Seeker ledgerv1.LedgerServiceClient
+
+	pinned *trust.Bundle // set by Begin
 }
 
 // Flags declares --ledger and the flags of Target and TrustFlags.
@@ -76,13 +80,13 @@ func (r *ReplayRun) Resumed(inputs ...string) (*audit.State, error) {
 // Begin returns the inputs of a replay: the trust bundle and the state to resume from. The bundle is extended with the
 // configurations that a replica proves. The state is nil if the replay starts at the genesis block.
 func (r *ReplayRun) Begin(ctx context.Context) (bundle *trust.Bundle, from *audit.State, err error) {
-	if bundle, err = r.Trust.Required(&r.Target); err != nil {
+	if r.pinned, err = r.Trust.Required(&r.Target); err != nil {
 		return nil, nil, err
 	}
 	if from, err = r.Resumed(); err != nil {
 		return nil, nil, err
 	}
-	bundle, err = r.Newer(ctx, r.Ledger, bundle)
+	bundle, err = r.Newer(ctx, r.Ledger, r.pinned)
 	return bundle, from, err
 }
 
@@ -160,8 +164,8 @@ func (t *Target) At(ledger string) error {
 
 // Open opens the ledger given by --ledger, and calls one of two callbacks, depending on whether it is a data directory
 // or a running replica. Without --ledger it uses the network's replicas.
-func (t *Target) Open(ctx context.Context, ledger string, directory func(*datadir.Archive) error,
-	running func(context.Context, ledgerv1.LedgerServiceClient) error) error {
+func (l Ledger) Open(ctx context.Context, ledger string, directory func(*datadir.Archive) error,
+	running func(context.Context, *view.View) error) error {
 	if info, err := os.Stat(ledger); ledger != "" && err == nil && info.IsDir() {
 		archive, err := datadir.OpenArchive(ledger)
 		if err != nil {
@@ -173,42 +177,60 @@ func (t *Target) Open(ctx context.Context, ledger string, directory func(*datadi
 		}
 		return errors.Join(err, archive.Close())
 	}
-	if err := t.At(ledger); err != nil {
+	if err := l.At(ledger); err != nil {
 		return err
 	}
-	return t.Replica(ctx, running)
+	return l.View(ctx, running)
 }
 
 // Ask is like Open for queries that a directory and a replica answer through the same interface.
-func (t *Target) Ask(ctx context.Context, ledger string,
-	f func(context.Context, ledgerv1.LedgerServiceClient) error) error {
-	return t.Open(ctx, ledger, func(archive *datadir.Archive) error {
-		client, err := archive.Client()
+func (l Ledger) Ask(ctx context.Context, ledger string, f func(context.Context, *view.View) error) error {
+	return l.Open(ctx, ledger, func(archive *datadir.Archive) error {
+		v, err := l.openArchive(ctx, ledger, archive)
 		if err != nil {
 			return err
 		}
-		return f(ctx, client)
+		return f(ctx, v)
 	}, f)
 }
+
+// openArchive opens a view of a data directory. The user chose the directory, so it may have any age.
+func (l Ledger) openArchive(ctx context.Context, name string, archive *datadir.Archive) (*view.View, error) {
+	client, err := archive.Client()
+	if err != nil {
+		return nil, err
+	}
+	config, err := l.viewConfig(digest.Zero)
+	if err != nil {
+		return nil, err
+	}
+	l.need = l.need.OfArchive()
+	return l.open(ctx, view.New(config), view.Replica{Name: name, Client: client})
+}
+
+// Audited returns the ledger as an audit reads it, under the trust bundle that Begin has read.
+func (r *ReplayRun) Audited() Ledger { return r.Audit().Trusting(r.pinned) }
 
 // Read opens the ledger and calls f with the number of blocks and two sources: one omits the raw vectors and the other
 // includes them.
 func (r *ReplayRun) Read(ctx context.Context, f func(s, full audit.Source, blocks uint64) error) (err error) {
-	return r.Open(ctx, r.Ledger, func(archive *datadir.Archive) error {
-		if client, err := archive.Client(); err == nil && r.State == "" { // otherwise the replay reports the error
-			r.Seeker = client
+	ledger := r.Audited()
+	return ledger.Open(ctx, r.Ledger, func(archive *datadir.Archive) error {
+		// If the view cannot be opened, the replay reports the cause.
+		if v, err := ledger.openArchive(ctx, r.Ledger, archive); err == nil && r.State == "" {
+			r.Seeker = v
 		}
 		all := source.Directory(archive)
 		return f(all, all, archive.Blocks())
-	}, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		status, err := client.GetStatus(ctx, &ledgerv1.GetStatusRequest{})
+	}, func(ctx context.Context, v *view.View) error {
+		status, err := v.GetStatus(ctx, &ledgerv1.GetStatusRequest{})
 		if err != nil {
 			return err
 		}
 		if r.State == "" {
-			r.Seeker = client
+			r.Seeker = v
 		}
-		return f(source.Records(client), source.Replica(client), status.GetCertifiedHeight()+1)
+		return f(source.Records(v), source.Replica(v), status.GetCertifiedHeight()+1)
 	})
 }
 

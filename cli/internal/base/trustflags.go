@@ -15,6 +15,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 )
@@ -102,9 +103,9 @@ func (t *TrustFlags) Check(bundle *trust.Bundle) error {
 	return nil
 }
 
-// Newer extends a bundle with the later configurations that a replica proves, so that users need not run "lacre trust
-// update" after the network changes. ledger may be a replica's address or a directory; a directory proves nothing. The
-// only error is an unreachable replica.
+// Newer extends a bundle with the later configurations that the replicas prove, so that users need not run "lacre
+// trust update" after the network changes. ledger may be a replica's address or a directory; a directory proves
+// nothing. The only error is that no replica can be reached.
 func (t *Target) Newer(ctx context.Context, ledger string, bundle *trust.Bundle) (*trust.Bundle, error) {
 	if info, err := os.Stat(ledger); bundle == nil || ledger != "" && err == nil && info.IsDir() {
 		return bundle, nil
@@ -113,11 +114,8 @@ func (t *Target) Newer(ctx context.Context, ledger string, bundle *trust.Bundle)
 	if err := asked.At(ledger); err != nil {
 		return nil, err
 	}
-	err := asked.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		if _, err := client.GetStatus(ctx, &ledgerv1.GetStatusRequest{}); err != nil {
-			return err
-		}
-		bundle = change.Newer(ctx, client, bundle)
+	err := asked.Audit().Trusting(bundle).View(ctx, func(_ context.Context, v *view.View) error {
+		bundle = v.Trust
 		return nil
 	})
 	return bundle, err
@@ -136,7 +134,7 @@ func (t *Target) VerifiedHistory(ctx context.Context, f *TrustFlags,
 	if file != "" {
 		history, err = change.ReadHistory(file)
 	} else {
-		err = t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+		err = t.Audit().Trusting(pinned).Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 			history, err = change.Fetch(ctx, client)
 			return err
 		})

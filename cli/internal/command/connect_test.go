@@ -69,7 +69,7 @@ func TestAnotherReplicaIsAskedWhenOneIsSilent(t *testing.T) {
 			t.Fatal(err)
 		}
 		target := &base.Target{Dir: n.Dir, Server: c.server, Patience: base.Patience{Wait: c.wait}}
-		err = target.Replica(t.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+		err = target.Audit().Replica(t.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 			_, err := client.GetTrust(ctx, &ledgerv1.GetTrustRequest{})
 			return err
 		})

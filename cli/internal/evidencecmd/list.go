@@ -14,7 +14,7 @@ import (
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
-	"github.com/lacre-metrology/lacre/operate/change"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 func newEvidenceList(a *base.App) *cobra.Command {
@@ -47,6 +47,7 @@ Exit code: 0 if no piece is absent; 1 otherwise.`,
 		},
 	})
 	t.Flags(c)
+	t.StaleFlag(c, view.DefaultLimit)
 	return a.Summarising(c)
 }
 
@@ -112,8 +113,7 @@ func namedEvidence(ctx context.Context, t *base.Target, meter string) (list []ev
 	if _, err := t.Required(); err != nil {
 		return nil, false, err // both a replica and a gateway are needed, but --server names only one node
 	}
-	replica := &base.Target{Dir: t.Dir, As: t.As, Patience: t.Patience}
-	err = replica.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+	err = t.Directory().Present().Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
 		list, unknown, err = evidence.Named(ctx, client, meter)
 		return err
 	})
@@ -122,14 +122,14 @@ func namedEvidence(ctx context.Context, t *base.Target, meter string) (list []ev
 
 // assessEvidence sets the assessment of each piece in list to that of its measurement.
 func assessEvidence(ctx context.Context, a *base.App, t *base.Target, meter string, list []evidence.Piece) error {
-	replica := &base.Target{Dir: t.Dir, As: t.As, Patience: t.Patience}
+	replica := t.Directory()
 	var trust base.TrustFlags
 	bundle, err := trust.Required(replica)
 	if err != nil {
 		return err
 	}
 	a.SayTrust(&trust)
-	return replica.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		return evidence.Assess(ctx, client, change.Newer(ctx, client, bundle), meter, list)
+	return replica.Present().Trusting(bundle).View(ctx, func(ctx context.Context, v *view.View) error {
+		return evidence.Assess(ctx, v, v.Trust, meter, list)
 	})
 }

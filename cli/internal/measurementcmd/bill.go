@@ -17,9 +17,9 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/core/notation"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
@@ -86,6 +86,7 @@ is missing or the trust bundle is too old to decide.`,
 	})
 	r.Flags(c)
 	r.trust.Flags(c)
+	r.StaleFlag(c, view.DefaultLimit)
 	f := c.Flags()
 	base.MomentVar(f, &r.from, "from", "beginning of the period (default: the meter's first reading)")
 	base.MomentVar(f, &r.until, "until", "end of the period, exclusive (default: the meter's newest reading)")
@@ -131,7 +132,7 @@ func runBill(ctx context.Context, a *base.App, r *billRun, meters []string) erro
 	if err := r.checkPeriodAndFormat(a); err != nil {
 		return err
 	}
-	trusted, err := r.newestTrust(ctx, a)
+	present, err := r.ledger(a)
 	if err != nil {
 		return err
 	}
@@ -145,8 +146,8 @@ func runBill(ctx context.Context, a *base.App, r *billRun, meters []string) erro
 	printer := &billPrinter{app: a, flags: &r.queryFlags, options: options, bar: bar}
 
 	var complete bool
-	err = r.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-		ledger := bills.Ledger{Client: client, Trust: trusted, Progress: printer.showProgress}
+	err = present.View(ctx, func(ctx context.Context, v *view.View) (err error) {
+		ledger := bills.Ledger{Client: v, Trust: v.Trust, Progress: printer.showProgress}
 		switch {
 		case r.all:
 			complete, err = printer.printAll(ctx, ledger)

@@ -1,22 +1,20 @@
 package measurementcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc"
 
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/core/reason"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
-	"github.com/lacre-metrology/lacre/operate/change"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 // measurementsRun holds the flags of "meter measurements".
@@ -76,6 +74,7 @@ bundle is too old to decide.`,
 	})
 	r.Flags(c)
 	r.trust.Flags(c)
+	r.StaleFlag(c, view.DefaultLimit)
 	f := c.Flags()
 	base.MomentVar(f, &r.from, "from", "earliest capture time")
 	base.MomentVar(f, &r.until, "until", "end of the period, exclusive")
@@ -142,11 +141,20 @@ func runMeasurements(ctx context.Context, a *base.App, r *measurementsRun, meter
 	if err := r.checkFlags(a); err != nil {
 		return err
 	}
-	trusted, err := r.newestTrust(ctx, a)
+	present, err := r.ledger(a)
 	if err != nil {
 		return err
 	}
-	o := r.readerOptions(a, meter, trusted)
+	ctx, disconnect := context.WithCancel(ctx)
+	defer disconnect()
+	replica := &renewedView{}
+	if replica.open, err = present.OrReplaced().Connect(ctx); err != nil { // such rows are assessed as unknown
+		return err
+	}
+	if replica.View, err = replica.open(); err != nil {
+		return base.Judged(ctx, err)
+	}
+	o := r.readerOptions(a, meter, replica.Trust)
 	out, done, err := openOutput(a, r, &o)
 	if err != nil {
 		return err
@@ -159,7 +167,7 @@ func runMeasurements(ctx context.Context, a *base.App, r *measurementsRun, meter
 	}
 	totals := measurements.NewTotals(meter, r.sum, o.Have)
 	totals.Zone = o.Zone
-	err = writeRows(ctx, a, r, o, totals, out)
+	err = r.writeRows(ctx, a, replica, measurements.New(replica, o), totals, out)
 	bar.Stop()
 	// A period without measurements produces an empty table, so that a nightly job does not fail on a quiet day.
 	if none, ok := errors.AsType[*measurements.NoneError](err); ok && none.First != "" && len(r.sum) == 0 {
@@ -186,77 +194,81 @@ func runMeasurements(ctx context.Context, a *base.App, r *measurementsRun, meter
 	return nil
 }
 
-// anyReplica forwards calls to the current connection, which writeRows replaces after a failure.
-type anyReplica struct{ grpc.ClientConnInterface }
+// renewedView forwards calls to the newest view.
+type renewedView struct {
+	*view.View
+	open func() (*view.View, error)
+}
+
+// renew opens a new view, and gives a reader its trust bundle. It reports whether that bundle has changed.
+func (r *renewedView) renew(reader *measurements.Reader) (extended bool, err error) {
+	v, err := r.open()
+	if err != nil {
+		return false, err
+	}
+	extended = v.Trust.Digest() != r.Trust.Digest()
+	if extended {
+		reader.Extend(v.Trust)
+	}
+	r.View = v
+	return extended, nil
+}
 
 // writeRows writes the measurements certified so far. With --follow it continues until ctx is cancelled, which is not
-// an error, and reconnects while no replica responds.
-func writeRows(ctx context.Context, a *base.App, r *measurementsRun, o measurements.Options,
-	totals *measurements.Totals, out measurements.Writer) error {
-	var replica anyReplica
-	reader := measurements.New(ledgerv1.NewLedgerServiceClient(&replica), o)
-	following := false // all earlier rows are written, and --follow waits for new ones
-	lost := false      // the user has been told that no replica answers
-	for {
-		err := r.Call(ctx, recordv1.Role_ROLE_REPLICA, func(ctx context.Context, c grpc.ClientConnInterface) error {
-			replica.ClientConnInterface = c
-			for {
-				if err := r.writeNewRows(ctx, reader, totals, out); err != nil {
-					if following && r.extendTrust(ctx, c, reader, &o, err) {
-						continue
-					}
-					return err
-				}
-				stale, err := reader.Recheck(ctx, r.usable)
-				if err != nil {
-					return err
-				}
-				a.SayStale(r.out, stale)
-				r.usable = nil
-				if !r.follow {
-					return reader.Conclude(ctx, totals)
-				}
-				if lost {
-					a.Say("a replica answers again; nothing was left out")
-				}
-				following = true
-				lost = false
-				if err := sleep.For(ctx, followEvery); err != nil {
-					return err
-				}
-			}
-		})
+// an error, and waits while no recent replica responds.
+func (r *measurementsRun) writeRows(ctx context.Context, a *base.App, replica *renewedView,
+	reader *measurements.Reader, totals *measurements.Totals, out measurements.Writer) error {
+	if err := r.writeNewRows(ctx, reader, totals, out); err != nil {
+		return err
+	}
+	stale, err := reader.Recheck(ctx, r.usable)
+	if err != nil {
+		return err
+	}
+	a.SayStale(r.out, stale)
+	if !r.follow {
+		return reader.Conclude(ctx, totals)
+	}
+
+	lost := false // the user has been told that no replica answers
+	for sleep.For(ctx, followEvery) == nil {
+		err := r.writeLaterRows(ctx, replica, reader, totals, out)
 		switch {
-		case following && ctx.Err() != nil:
-			return out.Flush()
-		case !following || !isTransient(err):
+		case ctx.Err() != nil:
+		case err == nil && lost:
+			a.Say("a replica answers again; nothing was left out")
+		case err != nil && !isTransient(err):
 			return err
-		case !lost:
+		case err != nil && !lost:
 			a.Say("%v; asking again until a replica answers", err)
 		}
-		lost = true
-		_ = sleep.For(ctx, followEvery) // the next iteration notices cancellation
+		lost = err != nil
+	}
+	return out.Flush()
+}
+
+// writeLaterRows is like writeNewRows under a new view.
+func (r *measurementsRun) writeLaterRows(ctx context.Context, replica *renewedView, reader *measurements.Reader,
+	totals *measurements.Totals, out measurements.Writer) error {
+	if _, err := replica.renew(reader); err != nil {
+		return err
+	}
+	for {
+		rowErr := r.writeNewRows(ctx, reader, totals, out)
+		judged, ok := errors.AsType[*base.ExitError](base.JudgedRow(rowErr))
+		if !ok || judged.Code != base.ExitUndecidable {
+			return rowErr
+		}
+		// A row is undecidable if the configuration changed after the view was opened.
+		if extended, err := replica.renew(reader); err != nil || !extended {
+			return cmp.Or(err, rowErr)
+		}
 	}
 }
 
-// isTransient reports whether err is transient: the replica is unreachable or shutting down.
-func isTransient(err error) bool { return base.Unreached(err) || reason.Of(err) == reason.NotReady }
-
-// extendTrust updates the reader's trust bundle if a configuration change made a row undecidable. It reports whether
-// the reader can continue.
-func (r *measurementsRun) extendTrust(ctx context.Context, c grpc.ClientConnInterface, reader *measurements.Reader,
-	o *measurements.Options, rowErr error) bool {
-	var judged *base.ExitError
-	if !errors.As(base.JudgedRow(rowErr), &judged) || judged.Code != base.ExitUndecidable {
-		return false
-	}
-	later := change.Newer(ctx, ledgerv1.NewLedgerServiceClient(c), o.Trust)
-	if later.Digest() == o.Trust.Digest() {
-		return false
-	}
-	o.Trust = later
-	reader.Extend(later)
-	return true
+// isTransient reports whether err means that the replicas are unreachable, shutting down or without a quorum.
+func isTransient(err error) bool {
+	return base.Unreached(err) || reason.Of(err) == reason.NotReady || errors.As(err, new(*view.StaleError))
 }
 
 // writeNewRows writes or sums the rows added since the last call.

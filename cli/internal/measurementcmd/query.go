@@ -1,8 +1,6 @@
 package measurementcmd
 
 import (
-	"context"
-
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/trust"
@@ -28,19 +26,14 @@ func (q *queryFlags) checkPeriodAndFormat(a *base.App) error {
 	return nil
 }
 
-// newestTrust returns the user's trust bundle, extended with the later configurations that a replica proves. It
-// names the file on stderr.
-func (q *queryFlags) newestTrust(ctx context.Context, a *base.App) (*trust.Bundle, error) {
+// ledger returns the present ledger under the user's trust bundle, and names that file on stderr.
+func (q *queryFlags) ledger(a *base.App) (base.Ledger, error) {
 	pinned, err := q.trust.Required(&q.Target)
 	if err != nil {
-		return nil, err
-	}
-	newest, err := q.Newer(ctx, "", pinned)
-	if err != nil {
-		return nil, err
+		return base.Ledger{}, err
 	}
 	a.SayTrust(&q.trust)
-	return newest, nil
+	return q.Present().Trusting(pinned), nil
 }
 
 // readerOptions returns the options for reading the measurements of meter in the period.

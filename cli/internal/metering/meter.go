@@ -101,7 +101,7 @@ func (m *MeterFlags) refresh(ctx context.Context, dir string, r *meter.Registrat
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	changed := false
-	err := m.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+	err := m.History().Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
 		changed, err = r.Refresh(ctx, client)
 		return err
 	})

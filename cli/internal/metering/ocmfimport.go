@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/internal/intake/importer"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 // importDir holds an importer's state, in the directory of the network or of a single meter.
@@ -81,6 +82,7 @@ Exit code: 0 no record was left out; 3 some were left out, or the import failed.
 	})
 	o.Flags(c)
 	o.Trust.Flags(c)
+	o.StaleFlag(c, view.DefaultLimit)
 	f := c.Flags()
 	base.PublicKeyVar(f, &o.evidenceKey, "evidence-key",
 		"public key of the authority that may open records that name a driver: a file, or hexadecimal")

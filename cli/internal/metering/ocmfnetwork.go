@@ -21,10 +21,10 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
-	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/intake/importer"
 	"github.com/lacre-metrology/lacre/internal/system/portable"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/register"
@@ -42,10 +42,6 @@ type stationNetwork struct {
 	single    string
 
 	saying sync.Mutex // guards the app's standard error
-
-	mu       sync.Mutex // guards the rest
-	bundle   *trust.Bundle
-	extended time.Time
 }
 
 func (n *stationNetwork) warn(format string, args ...any) {
@@ -116,7 +112,7 @@ func (n *stationNetwork) allStations(ctx context.Context) (stations []*importer.
 		}
 	}
 	schemas := map[digest.Digest]*approval.Schema{}
-	err = n.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+	err = n.History().Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		for some := range slices.Chunk(ids, 1000) {
 			listed, err := register.Find(ctx, client, time.Unix(0, 0), some, nil) // 0 means the replica's current time
 			if err != nil {
@@ -184,25 +180,6 @@ func (n *stationNetwork) Explain(m *meter.Meter, err error) error {
 	return n.unanswered(m, n.timeout, err)
 }
 
-// trusted returns the trust bundle. It extends the bundle with later configurations unless it did so in the last
-// minute.
-func (n *stationNetwork) trusted(ctx context.Context, replica *base.Target) (_ *trust.Bundle, err error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if time.Since(n.extended) < time.Minute {
-		return n.bundle, nil
-	}
-	flags := n.Trust // a copy, because Open reads n.Trust without the lock
-	bundle, err := flags.Required(replica)
-	if err == nil {
-		bundle, err = replica.Newer(ctx, "", bundle)
-	}
-	if err == nil {
-		n.bundle, n.extended = bundle, time.Now()
-	}
-	return bundle, err
-}
-
 // Measured implements importer.Network.
 func (n *stationNetwork) Measured(ctx context.Context, s *importer.Station,
 	have measurements.Counters) iter.Seq2[*measurements.Row, error] {
@@ -213,11 +190,12 @@ func (n *stationNetwork) Measured(ctx context.Context, s *importer.Station,
 			replica.As = filepath.Join(s.Dir, meter.TLSKeyFile) // a meter may read its own measurements
 		}
 		stopped := false
-		bundle, err := n.trusted(ctx, &replica)
+		flags := n.Trust // a copy, because the stations are read concurrently
+		bundle, err := flags.Required(&replica)
 		if err == nil {
-			err = replica.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-				options := measurements.Options{Trust: bundle, Meter: s.ID, Have: have, RequireSettled: true}
-				for row, err := range measurements.New(client, options).Rows(ctx) {
+			err = replica.Present().Trusting(bundle).View(ctx, func(ctx context.Context, v *view.View) error {
+				options := measurements.Options{Trust: v.Trust, Meter: s.ID, Have: have, RequireSettled: true}
+				for row, err := range measurements.New(v, options).Rows(ctx) {
 					if err != nil {
 						return err
 					}

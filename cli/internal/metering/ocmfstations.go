@@ -59,7 +59,7 @@ func runOCMFStations(ctx context.Context, a *base.App, t *base.Target, paths []s
 	taken := map[string]bool{}
 	survey := importer.Survey{Stdin: a.In, Skip: []string{home}, Taken: func(id string) bool { return taken[id] },
 		Network: n, Warn: func(format string, args ...any) { a.Say("warning: "+format, args...) }}
-	err = t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+	err = t.History().Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		listed, _, err := register.Listed(ctx, client, time.Now())
 		schemas := map[digest.Digest]*approval.Schema{}
 		for _, m := range listed {

@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/objections"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 // A noticeDraft is a replica's answer about one measurement, completed from the measurement's earlier notices.
@@ -138,7 +139,7 @@ func (w *noticeWriter) addReveals(ctx context.Context, checked *receiptcheck.Ver
 
 // fetchReveals sets w.reveals. A reveal is the statement that identifies the signals of a canary test.
 func (w *noticeWriter) fetchReveals(ctx context.Context) error {
-	all, err := base.Present(w.replica).Reveals(ctx, w.trust)
+	all, err := w.replica.Reveals(ctx)
 	if err != nil {
 		return err
 	}
@@ -232,9 +233,8 @@ func (n *noticeDraft) checkValue(ctx context.Context, a *receipt.Assessment, sta
 	if a.Use == receipt.NoValue {
 		return &base.ExitError{Code: base.ExitRefuted, Err: errors.New(n.whyNotRecalculated())}
 	}
-	// A replica that is cut off from the others can still prove that there was no objection when it last had contact,
-	// so check the age of the proof.
-	if asOf, err := time.Parse(time.RFC3339Nano, a.AsOf); err != nil || time.Since(asOf) > stale {
+	// A long list can outlast its view, so check the age of each proof too.
+	if asOf, err := time.Parse(time.RFC3339Nano, a.AsOf); err != nil || view.Present(stale).CheckAge(asOf) != nil {
 		return base.Undecided(ctx, fmt.Errorf("the replica knows the objections only up to %s, which is more than "+
 			"%s ago (--stale); ask another one with --server, or check this machine's clock", a.AsOf, stale))
 	}

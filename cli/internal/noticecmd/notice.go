@@ -16,9 +16,8 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/casefile"
 	"github.com/lacre-metrology/lacre/cli/internal/evidencecmd"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/sitelink"
-	"github.com/lacre-metrology/lacre/operate/change"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 // noticeRun holds the flags of "notice".
@@ -29,7 +28,6 @@ type noticeRun struct {
 	zone     base.ZoneFlag
 	language string
 	out, url string
-	stale    time.Duration
 	withdraw bool
 	reissue  bool
 
@@ -116,9 +114,8 @@ genuine; 2 if one could not be checked; 3 if one failed for another reason.`,
 	r.reader.Register(f)
 	casefile.LanguageFlag(c, &r.language)
 	r.zone.Register(f, "for the times in the reports (default: this computer's)")
-	base.DurationVar(f, &r.stale, "stale", 10*time.Minute,
-		"write no notice if the replica's proof that there is no objection is older than this")
-	base.Rare(c, "module", "timestamps", "authorities", "reader", "passphrase-file", "stale")
+	r.StaleFlag(c, 10*time.Minute)
+	base.Rare(c, "module", "timestamps", "authorities", "reader", "passphrase-file")
 	base.OnlyWith(c, "key", "reader", "passphrase-file")
 	base.IgnoredWith(c, "withdraw", "url", "module", "timestamps", "authorities", "key", "purpose", "reader",
 		"passphrase-file", "lang", "zone", "stale", "trust", "pin", "network", "server", "as", "timeout")
@@ -130,8 +127,8 @@ func (r *noticeRun) check() (page string, err error) {
 	switch {
 	case r.out == "" || r.out == "-":
 		return "", base.Usage("give --out DIR: the directory for the notices")
-	case r.stale <= 0:
-		return "", base.Usage("--stale is %s, want more than 0", r.stale)
+	case r.Stale() <= 0:
+		return "", base.Usage("--stale is %s, want more than 0", r.Stale())
 	case (r.reader.KeyFile == "") != (r.reader.Purpose == ""):
 		return "", base.Usage("give --key and --purpose together: the ledger records why evidence is read")
 	case r.withdraw && r.reissue:
@@ -173,7 +170,7 @@ func runNotice(ctx context.Context, a *base.App, r *noticeRun, args []string) er
 	if err != nil {
 		return err
 	}
-	w := &noticeWriter{dir: r.out, zone: r.zone.Display(), language: r.language, stale: r.stale,
+	w := &noticeWriter{dir: r.out, zone: r.zone.Display(), language: r.language, stale: r.Stale(),
 		withdraw: r.withdraw, reissue: r.reissue}
 	if w.page, err = r.check(); err != nil {
 		return err
@@ -210,9 +207,9 @@ func runNotice(ctx context.Context, a *base.App, r *noticeRun, args []string) er
 	defer engine.Close() //nolint:errcheck // its results have already been used.
 	w.runner = engine
 	w.fetchModule = r.PublicModules(a)
-	return r.Replica(ctx, func(ctx context.Context, replica ledgerv1.LedgerServiceClient) error {
-		w.replica = replica
-		w.trust = change.Newer(ctx, replica, w.trust)
+	return r.Present().Trusting(w.trust).View(ctx, func(ctx context.Context, v *view.View) error {
+		w.replica = v
+		w.trust = v.Trust
 		if w.reader == nil {
 			return writeNotices(ctx, a, w, list)
 		}

@@ -20,9 +20,9 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/sitelink"
 	"github.com/lacre-metrology/lacre/internal/objections"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
@@ -34,7 +34,7 @@ type noticeWriter struct {
 	stale     time.Duration
 	trust     *trust.Bundle
 	runner    receipt.Runner
-	replica   ledgerv1.LedgerServiceClient
+	replica   *view.View
 	gateway   evidencev1.EvidenceServiceClient
 	reader    *evidencecmd.Reader // nil without --key
 	reveals   *objections.Index   // nil until the first bundle has arrived

@@ -3,6 +3,7 @@ package notifiedbody
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,9 +13,12 @@ import (
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
+	"github.com/lacre-metrology/lacre/core/notation"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 // affectedRun is the command line of `affected`.
@@ -67,6 +71,7 @@ as missing.`,
 		RunE: func(c *cobra.Command, _ []string) error { return runAffected(c.Context(), a, &r) },
 	})
 	r.Flags(c)
+	r.StaleFlag(c, view.DefaultLimit)
 	f := c.Flags()
 	f.StringVar(&r.question.Module, "module", "",
 		"`module` that computed the values: SHA-256 (or a prefix), or name and "+
@@ -119,15 +124,15 @@ func runAffected(ctx context.Context, a *base.App, r *affectedRun) error {
 		return err
 	}
 	var total *affected.Total
-	err := r.Ask(ctx, r.Ledger, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		start, height, err := base.StartOfList(ctx, client)
-		if err != nil {
-			return err
-		}
-		r.options.Start = start
-		of := int(height) + 1
+	var opened *view.View
+	ledger := r.Present().OrReplaced().Trusting(r.options.Trust)
+	err := ledger.Ask(ctx, r.Ledger, func(ctx context.Context, v *view.View) error {
+		opened = v
+		r.options.Trust = v.Trust
+		r.options.Start = base.StartOfList(v.Ledger.Head.Size)
+		of := int(v.Ledger.Head.Height) + 1
 		bar := progress.New(a.Err, "blocks")
-		replica := base.Present(client)
+		replica := v.Statements()
 		replica.Progress = func(height uint64) { bar.Set(min(int(height)+1, of), of) }
 		register, err := affected.Read(ctx, replica, r.options.Trust, r.question)
 		bar.Stop()
@@ -138,12 +143,15 @@ func runAffected(ctx context.Context, a *base.App, r *affectedRun) error {
 		if err != nil {
 			return err
 		}
-		total, err = listAffected(ctx, a, r, scope, client)
+		total, err = listAffected(ctx, a, r, scope, v)
 		return err
 	})
 	if errors.Is(err, affected.ErrNothing) {
 		a.SayTrust(&r.Trust)
-		a.Say("no measurement is affected: %v", err)
+		if opened.Replaced {
+			return base.Undecided(ctx, fmt.Errorf("%w\n%s", err, blocks.Unconfirmed))
+		}
+		a.Say("no measurement is affected as of %s: %v", notation.Second(opened.Ledger.AsOfUnixNano), err)
 		return nil
 	}
 	if err != nil {

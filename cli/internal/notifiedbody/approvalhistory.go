@@ -13,9 +13,8 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
-	"github.com/lacre-metrology/lacre/operate/change"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
@@ -74,9 +73,9 @@ func runHistory(ctx context.Context, a *base.App, t *base.Target, tr *base.Trust
 		return err
 	}
 	var h *history.History
-	err = t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-		bundle = change.Newer(ctx, client, bundle)
-		h, err = base.Present(client).History(ctx, bundle, subject)
+	err = t.History().Trusting(bundle).View(ctx, func(ctx context.Context, v *view.View) (err error) {
+		bundle = v.Trust
+		h, err = v.Statements().History(ctx, bundle, subject)
 		return err
 	})
 	if err != nil {

@@ -3,6 +3,7 @@ package notifiedbody
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/text/table"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 )
 
@@ -35,6 +37,7 @@ applies to every measurement that is not yet certified.`,
 		},
 	})
 	t.Flags(c)
+	t.StaleFlag(c, view.DefaultLimit)
 	base.MomentVar(c.Flags(), &at, "at", "capture time (default: now)")
 	a.Summarising(c)
 	return c
@@ -42,18 +45,9 @@ applies to every measurement that is not yet certified.`,
 
 // listApprovals prints every module that was ever approved, with its status for a capture at the given time.
 func listApprovals(ctx context.Context, a *base.App, t *base.Target, when time.Time) error {
-	list := []typeapproval.Listed{}
-	err := t.Approver(ctx, func(ctx context.Context, client approvalv1.ApprovalServiceClient) (err error) {
-		list, err = typeapproval.List(ctx, client, when)
-		return err
-	})
+	list, err := readApprovals(ctx, a, t, when)
 	if err != nil {
 		return err
-	}
-	if t.Server == "" { // the approval services know no more than the replicas
-		if err := t.CheckKnown(ctx, when); err != nil {
-			return err
-		}
 	}
 	if a.Brief() && len(list) > 0 {
 		return a.Print(list, narrowApprovals(list))
@@ -70,6 +64,42 @@ func listApprovals(ctx context.Context, a *base.App, t *base.Target, when time.T
 		b.WriteString("no module is approved\n")
 	}
 	return a.Print(list, b.String())
+}
+
+// readApprovals reads the approvals from the ledger, or from the approval service that --server names. Such a service
+// proves nothing, so its list is compared with the ledger if there is a network directory.
+func readApprovals(ctx context.Context, a *base.App, t *base.Target, when time.Time) ([]typeapproval.Listed, error) {
+	if t.Server == "" {
+		return provenApprovals(ctx, t, when)
+	}
+	var list []typeapproval.Listed
+	err := t.Approver(ctx, func(ctx context.Context, client approvalv1.ApprovalServiceClient) (err error) {
+		list, err = typeapproval.List(ctx, client, when)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if lacksNetwork(t.Directory()) {
+		a.Say("this is what %s reports, which may be out of date; give --network DIR to verify it", t.Server)
+		return list, nil
+	}
+	proven, err := provenApprovals(ctx, t.Directory(), when)
+	if err == nil && !slices.Equal(list, proven) {
+		err = fmt.Errorf("the list of %s differs from the ledger's; ask again, or leave out --server", t.Server)
+	}
+	if err != nil {
+		return nil, base.Undecided(ctx, err)
+	}
+	return list, nil
+}
+
+func provenApprovals(ctx context.Context, t *base.Target, when time.Time) ([]typeapproval.Listed, error) {
+	ledger, err := t.AsOf(when).Certified(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	return typeapproval.ListOn(ledger, when)
 }
 
 // narrowApprovals formats approvals for a terminal.

@@ -129,7 +129,7 @@ func (p *canaryPrepare) prepare(ctx context.Context, a *base.App, meterID string
 	if err != nil {
 		return nil, err
 	}
-	life, err := readMeterLife(ctx, &p.Target, s.NetworkID.String(), meterID)
+	life, err := readMeterLife(ctx, p.History(), s.NetworkID.String(), meterID)
 	if err != nil {
 		return nil, err
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
@@ -73,11 +73,11 @@ func revealCanary(ctx context.Context, a *base.App, t *base.Target, test *canary
 	if err != nil {
 		return err
 	}
-	verifier := receipt.Verifier{Trust: bundle, TrustMayBeOld: true}
 	receipts := make([]*receipt.Receipt, len(vectors))
-	err = t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+	err = t.History().Trusting(bundle).View(ctx, func(ctx context.Context, v *view.View) (err error) {
+		verifier := receipt.Verifier{Trust: v.Trust, TrustMayBeOld: true}
 		for i := 0; i < len(vectors) && err == nil; i++ {
-			receipts[i], err = canary.Receipt(ctx, client, &verifier, vectors[i])
+			receipts[i], err = canary.Receipt(ctx, v, &verifier, vectors[i])
 		}
 		return err
 	})

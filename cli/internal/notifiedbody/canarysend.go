@@ -56,7 +56,7 @@ mark that makes "lacre notice --key" withhold the notice.`,
 					"prepare a new test",
 					secret, t.Vectors[0].Counter, t.Meter, args[0], next)
 			}
-			life, err := readMeterLife(c.Context(), &m.Target, s.NetworkID.String(), args[0])
+			life, err := readMeterLife(c.Context(), m.History(), s.NetworkID.String(), args[0])
 			if err != nil {
 				return err
 			}
@@ -96,7 +96,7 @@ mark that makes "lacre notice --key" withhold the notice.`,
 func usualEvidence(ctx context.Context, t *base.Target, id string,
 	next uint64) (lists [][]sample.Evidence, err error) {
 	const recent = 100
-	err = t.Replica(ctx, func(ctx context.Context, replica ledgerv1.LedgerServiceClient) error {
+	err = t.History().Replica(ctx, func(ctx context.Context, replica ledgerv1.LedgerServiceClient) error {
 		page, err := replica.ListMeasurements(ctx,
 			&ledgerv1.ListMeasurementsRequest{MeterId: id, FromCounter: next - min(next, recent), PageSize: recent})
 		for _, listed := range page.GetMeasurements() {

@@ -8,9 +8,8 @@ import (
 )
 
 // readMeterLife reads a registered meter from the certified ledger.
-func readMeterLife(ctx context.Context, t *base.Target, networkID, id string) (*drafting.MeterLife, error) {
-	desk := t.Desk(nil)
-	desk.NetworkID = networkID
+func readMeterLife(ctx context.Context, ledger base.Ledger, networkID, id string) (*drafting.MeterLife, error) {
+	desk := drafting.Desk{Network: ledger, NetworkID: networkID}
 	return desk.MeterLife(ctx, id)
 }
 

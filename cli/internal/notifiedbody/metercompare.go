@@ -17,13 +17,13 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/comparison"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/notified/labtest"
 	"github.com/lacre-metrology/lacre/internal/notified/sitelink"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/text/walltime"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/nationaltable"
 	"github.com/lacre-metrology/lacre/platform/shell"
 	"github.com/lacre-metrology/lacre/platform/userfile"
@@ -114,6 +114,7 @@ inconclusive or could not be judged.`,
 		},
 	})
 	m.Flags(c)
+	m.StaleFlag(c, view.DefaultLimit)
 	m.trust.Flags(c)
 	f, o := c.Flags(), &m.options
 	m.declareReference(f)
@@ -320,11 +321,8 @@ func (m *meterCompare) certified(ctx context.Context, table *comparison.Table,
 	if err != nil {
 		return nil, err
 	}
-	if bundle, err = m.Newer(ctx, "", bundle); err != nil {
-		return nil, err
-	}
-	err = m.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-		report, err = comparison.Meter(ctx, table, client, bundle, meter, m.options)
+	err = m.Present().Trusting(bundle).View(ctx, func(ctx context.Context, v *view.View) (err error) {
+		report, err = comparison.Meter(ctx, table, v, v.Trust, meter, m.options)
 		return err
 	})
 	return report, base.JudgedRow(err)

@@ -12,7 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/internal/notified/comparison"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
-	"github.com/lacre-metrology/lacre/internal/text/remedy"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
@@ -37,21 +37,22 @@ contact with the others by the capture time.`,
   lacre meter history my-meter --at 2026-03-01T12:00:00Z --json`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			l, err := readMeterLife(c.Context(), &t, networkID, args[0])
+			capture := drafting.OrNow(when)
+			ledger := t.AsOf(time.Unix(0, capture))
+			if report != "" {
+				ledger = t.History()
+			}
+			l, err := readMeterLife(c.Context(), ledger, networkID, args[0])
 			if err != nil {
 				return err
 			}
 			sayTrust(a, &t, l.Snapshot)
-			capture := drafting.OrNow(when)
 			shown, err := historyOf(l, capture)
 			if err != nil {
 				return err
 			}
 			if report != "" {
 				return checkReport(a, shown, report)
-			}
-			if err := t.CheckKnown(c.Context(), time.Unix(0, capture)); err != nil {
-				return remedy.With(err, "give that time with --at, to see the statements that this replica has")
 			}
 			body, err := drafting.Responsible(l.Snapshot, record.SubjectMeter(l.ID))
 			if err != nil {
@@ -66,6 +67,7 @@ contact with the others by the capture time.`,
 		},
 	})
 	t.Flags(c)
+	t.StaleFlag(c, view.DefaultLimit)
 	networkIDFlag(c, &networkID)
 	base.MomentVar(c.Flags(), &when, "at", "show the status for this capture time (default: now)")
 	c.Flags().StringVar(&report, "report", "",

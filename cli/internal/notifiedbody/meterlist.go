@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/text/table"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/register"
 )
 
@@ -58,14 +59,12 @@ The list comes from one replica and is not verified. Use
 			}
 			capture := time.Unix(0, drafting.OrNow(at))
 			var list *register.Register
-			err := t.Replica(c.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+			ledger := t.AsOf(capture)
+			err := ledger.Replica(c.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
 				list, err = register.List(ctx, client, f, capture)
 				return err
 			})
 			if err != nil {
-				return err
-			}
-			if err := t.CheckKnown(c.Context(), capture); err != nil {
 				return err
 			}
 			if csv {
@@ -78,6 +77,7 @@ The list comes from one replica and is not verified. Use
 		},
 	})
 	t.Flags(c)
+	t.StaleFlag(c, view.DefaultLimit)
 	flags := c.Flags()
 	base.MomentVar(flags, &at, "at", "show the status at this capture time (default: now)")
 	base.DurationVar(flags, &f.Expiring, "expiring", 0,

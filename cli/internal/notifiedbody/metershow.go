@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/objections"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/register"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 )
@@ -50,12 +51,9 @@ replica had lost contact with the others by that time.`,
   lacre meter show my-meter --at 2026-03-01T12:00:00Z --json`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			life, err := readMeterLife(c.Context(), &t, networkID, args[0])
-			if err != nil {
-				return err
-			}
 			capture := drafting.OrNow(at)
-			if err := t.CheckKnown(c.Context(), time.Unix(0, capture)); err != nil {
+			life, err := readMeterLife(c.Context(), t.AsOf(time.Unix(0, capture)), networkID, args[0])
+			if err != nil {
 				return err
 			}
 			shown, err := describeMeter(life, capture)
@@ -70,6 +68,7 @@ replica had lost contact with the others by that time.`,
 		},
 	})
 	t.Flags(c)
+	t.StaleFlag(c, view.DefaultLimit)
 	networkIDFlag(c, &networkID)
 	base.MomentVar(c.Flags(), &at, "at", "show the status for this capture time (default: now)")
 	return c

@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/internal/text/table"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 )
 
@@ -41,8 +42,9 @@ this program.`,
 		},
 	}))
 	t.Flags(c)
+	t.StaleFlag(c, view.DefaultLimit)
 	c.Flags().BoolVar(&builtIn, "built-in", false, "list the built-in modules, without a connection")
-	base.IgnoredWith(c, "built-in", "network", "server", "as", "timeout")
+	base.IgnoredWith(c, "built-in", "network", "server", "as", "timeout", "stale")
 	return c
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
@@ -66,6 +67,7 @@ if the replica has lost contact with the others.`,
 		},
 	})
 	t.Flags(c)
+	t.StaleFlag(c, view.DefaultLimit)
 	networkIDFlag(c, &networkID)
 	return c
 }
@@ -116,15 +118,11 @@ func ShowApproval(ctx context.Context, a *base.App, t *base.Target, networkID, n
 // approvedModules returns the certified ledger, and every module that was ever approved on it.
 func approvedModules(ctx context.Context, t *base.Target,
 	networkID string) (*follower.Snapshot, []typeapproval.Module, error) {
-	ledger, err := t.Certified(ctx, networkID)
+	ledger, err := t.Present().Certified(ctx, networkID)
 	if err != nil {
 		return nil, nil, err
 	}
-	now := time.Now()
-	if err := t.CheckKnown(ctx, now); err != nil {
-		return nil, nil, err
-	}
-	modules, err := typeapproval.ModulesOn(ledger, now)
+	modules, err := typeapproval.ModulesOn(ledger, time.Now())
 	return ledger, modules, err
 }
 
@@ -153,7 +151,7 @@ func withdrawalTime(ctx context.Context, t *base.Target, ledger *follower.Snapsh
 	module digest.Digest) (string, error) {
 	subject := record.SubjectAlgorithm(module)
 	chronicle := history.NewChronicle(history.NoRecord, subject)
-	again, err := t.Certified(ctx, ledger.Config().NetworkID.String(), chronicle)
+	again, err := t.History().Certified(ctx, ledger.Config().NetworkID.String(), chronicle)
 	if err != nil {
 		return "", err
 	}

@@ -17,11 +17,11 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/comparison"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/notified/enrolling"
 	"github.com/lacre-metrology/lacre/internal/text/usererr"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -61,6 +61,7 @@ PKCS11_PIN. Without a key, you can read and draft but not sign.`,
 		RunE: func(c *cobra.Command, _ []string) error { return o.run(c.Context(), a) },
 	})
 	o.Flags(c)
+	o.StaleFlag(c, view.DefaultLimit)
 	f := c.Flags()
 	f.StringArrayVar(&o.keys, "key", nil, "`file` of a private key to sign with (repeat)")
 	f.StringArrayVar(&o.programs, "signer", nil,
@@ -84,10 +85,7 @@ func (o *officeRun) run(ctx context.Context, a *base.App) error {
 	if err != nil {
 		return err
 	}
-	err = o.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		_, err := client.GetStatus(ctx, &ledgerv1.GetStatusRequest{})
-		return err
-	})
+	err = o.Audit().View(ctx, func(context.Context, *view.View) error { return nil }) // a replica can be reached
 	if err != nil {
 		return err
 	}

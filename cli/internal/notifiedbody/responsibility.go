@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/text/table"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -150,7 +151,7 @@ func newResponsibilityList(a *base.App) *cobra.Command {
 		Example: `  lacre responsibility list --json`,
 		Args:    base.Exactly(0),
 		RunE: func(c *cobra.Command, _ []string) error {
-			desk := &drafting.Desk{Network: &t, NetworkID: networkID}
+			desk := &drafting.Desk{Network: t.Present(), NetworkID: networkID}
 			ledger, err := desk.LedgerWithAssignments(c.Context())
 			if err != nil {
 				return err
@@ -163,6 +164,7 @@ func newResponsibilityList(a *base.App) *cobra.Command {
 		},
 	})
 	t.Flags(c)
+	t.StaleFlag(c, view.DefaultLimit)
 	networkIDFlag(c, &networkID)
 	a.Summarising(c)
 	return c

@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
@@ -28,10 +29,12 @@ is meter/ID, module/NAME, table/ID, or body/ID for all subjects of that body.`,
   lacre responsibility show module/speed --json`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			return showResponsibility(c.Context(), a, &drafting.Desk{Network: &t, NetworkID: networkID}, args[0])
+			desk := &drafting.Desk{Network: t.Present(), NetworkID: networkID}
+			return showResponsibility(c.Context(), a, desk, args[0])
 		},
 	})
 	t.Flags(c)
+	t.StaleFlag(c, view.DefaultLimit)
 	networkIDFlag(c, &networkID)
 	return a.Summarising(c)
 }

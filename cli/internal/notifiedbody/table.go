@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/nationaltable"
 )
 
@@ -82,6 +83,7 @@ missing.`,
 		},
 	})
 	t.Flags(c)
+	t.StaleFlag(c, view.DefaultLimit)
 	networkIDFlag(c, &networkID)
 	return c
 }
@@ -104,13 +106,14 @@ permissible errors and its source. --json has all fields.`,
 		},
 	})
 	t.Flags(c)
+	t.StaleFlag(c, view.DefaultLimit)
 	networkIDFlag(c, &networkID)
 	return c
 }
 
 // listTables prints the versions of the table with the given id or, if id is empty, of all tables.
 func listTables(ctx context.Context, a *base.App, t *base.Target, networkID, id string) error {
-	snapshot, err := t.Certified(ctx, networkID)
+	snapshot, err := t.Present().Certified(ctx, networkID)
 	if err != nil {
 		return err
 	}

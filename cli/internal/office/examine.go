@@ -15,6 +15,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/audit/affected"
+	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -25,6 +26,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/notified/comparison"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/notified/sitelink"
+	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 	"github.com/lacre-metrology/lacre/internal/text/walltime"
 	"github.com/lacre-metrology/lacre/operate/nationaltable"
 	"github.com/lacre-metrology/lacre/operate/typetest"
@@ -251,7 +253,8 @@ func (s *submission) compareMeter(table *comparison.Table, o comparison.Options)
 	if err != nil {
 		return nil, err
 	}
-	err = s.desk.Network.Replica(s.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+	present := s.desk.AtPresent().Network
+	err = present.Replica(s.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
 		report, err = comparison.Meter(ctx, table, client, bundle, s.meterID(), o)
 		return err
 	})
@@ -334,12 +337,13 @@ func listAffected(s *submission) (string, error) {
 	v := &result{Verdict: "incomplete",
 		Head: []string{"field.meter", "head.counter", "head.captured", "head.measured", "head.considered"}}
 	var list bytes.Buffer
-	err = s.desk.Network.Replica(s.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		start, _, err := base.StartOfList(ctx, client)
+	present := s.desk.AtPresent().Network
+	err = present.Replica(s.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+		newest, err := blocks.Open(ctx, client, bundle)
 		if err != nil {
 			return err
 		}
-		statements, err := affected.Read(ctx, base.Present(client), bundle, q)
+		statements, err := affected.Read(ctx, history.Replica{Client: client, Cache: base.CacheDir()}, bundle, q)
 		if err != nil {
 			return err
 		}
@@ -347,7 +351,7 @@ func listAffected(s *submission) (string, error) {
 		if err != nil {
 			return err
 		}
-		reader := scope.Reader(client, affected.Options{Trust: bundle, Start: start})
+		reader := scope.Reader(client, affected.Options{Trust: bundle, Start: base.StartOfList(newest.Head.Size)})
 		out := measurements.NewCSVOfMany(&list, scope.Fields)
 		for row, err := range reader.Rows(ctx) {
 			if err == nil {

@@ -42,7 +42,8 @@ func (o *Office) export(r *request) error {
 	}
 	defer os.Remove(file.Name()) //nolint:errcheck // the answer does not depend on it.
 	defer file.Close()           //nolint:errcheck // the file is discarded.
-	err = r.desk.Network.Replica(r.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+	present := r.desk.AtPresent().Network
+	err = present.Replica(r.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		return format(file, func(write func([]string) error) error {
 			return o.register.Export(ctx, client, r.filter(), time.Now(), write)
 		})

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/history"
-	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -45,10 +44,8 @@ func (o *Office) showRegister(r *request) error {
 	var list *register.Register
 	var matching, expiring int
 	var renewed map[string]string
-	err := r.desk.Network.Replica(r.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-		if err := base.CheckCertifiedSince(ctx, client, now.Add(-base.StaleAfter)); err != nil {
-			return err
-		}
+	present := r.desk.AtPresent().Network
+	err := present.Replica(r.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
 		if _, expiring, err = o.register.Page(ctx, client, register.Filter{Expiring: soon}, now, 0, 0); err != nil {
 			return err
 		}
@@ -106,7 +103,7 @@ var meterTasks = []string{"verified", "parameters", "compare", "suspend", "resum
 
 // showMeter shows a meter's verified history, like "lacre meter history".
 func (*Office) showMeter(r *request) error {
-	l, err := r.desk.MeterLife(r.Context(), r.PathValue("id"))
+	l, err := r.desk.AtPresent().MeterLife(r.Context(), r.PathValue("id"))
 	if err != nil {
 		return err
 	}
@@ -141,10 +138,8 @@ func (*Office) showMeter(r *request) error {
 	}
 	var listed map[string]*ledgerv1.ListedMeter
 	var renewed map[string]string
-	err = r.desk.Network.Replica(r.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-		if err := base.CheckCertifiedSince(ctx, client, time.Unix(0, now).Add(-base.StaleAfter)); err != nil {
-			return err
-		}
+	present := r.desk.AtPresent().Network
+	err = present.Replica(r.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
 		if listed, err = register.Find(ctx, client, time.Unix(0, now), []string{l.ID}, nil); err == nil {
 			renewed, err = renewals(ctx, client, time.Unix(0, now), l.ID)
 		}

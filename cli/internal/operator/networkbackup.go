@@ -160,7 +160,7 @@ func makeAbsolute(paths ...*string) (err error) {
 // backupFacts reads the nodes and the erasure orders from the certified ledger.
 func backupFacts(ctx context.Context, target *base.Target) (machinebackup.Facts, error) {
 	var none machinebackup.Facts
-	list, err := ledgerNodes(ctx, target, new(base.TrustFlags), "")
+	list, err := ledgerNodes(ctx, target.History(), new(base.TrustFlags))
 	if err != nil {
 		return none, err
 	}
@@ -168,7 +168,7 @@ func backupFacts(ctx context.Context, target *base.Target) (machinebackup.Facts,
 	if err != nil {
 		return none, err
 	}
-	snapshot, err := target.Certified(ctx, "")
+	snapshot, err := target.History().Certified(ctx, "")
 	if err != nil {
 		return none, err
 	}

@@ -84,13 +84,13 @@ func runExpireDraft(ctx context.Context, a *base.App, d *expireDraft) error {
 	if err != nil {
 		return err
 	}
-	snapshot, err := d.Certified(ctx, d.networkID)
+	snapshot, err := d.History().Certified(ctx, d.networkID)
 	if err != nil {
 		return err
 	}
 	var decision *recordv1.RawVectorExpiry
 	var last *expiry.Block
-	err = d.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+	err = d.History().Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
 		l := &expiry.Ledger{View: snapshot, Config: snapshot.Config(), Head: snapshot.Head(),
 			Client: client, Trust: bundle}
 		decision, last, err = expiry.Draft(ctx, l, d.order, time.Now())
@@ -130,7 +130,7 @@ func newNetworkExpireList(a *base.App) *cobra.Command {
   lacre network expire list --server 127.0.0.1:7401 --spki HEX --network-id HEX --json`,
 		Args: base.Exactly(0),
 		RunE: func(c *cobra.Command, _ []string) error {
-			snapshot, err := t.Certified(c.Context(), networkID)
+			snapshot, err := t.History().Certified(c.Context(), networkID)
 			if err != nil {
 				return err
 			}

@@ -41,7 +41,7 @@ func (d *changeDraft) keep(ctx context.Context, h *governance.History, next *rec
 			strings.Join(organisations, ", "))
 	}
 	if err == nil {
-		list, failed := ledgerNodes(ctx, &d.from, &d.trust, "")
+		list, failed := ledgerNodes(ctx, d.from.History(), &d.trust)
 		if failed != nil {
 			return failed
 		}

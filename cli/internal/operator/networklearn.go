@@ -243,7 +243,7 @@ func askLedger(ctx context.Context, from *base.Target, others ...*founding.Book)
 // registeredNodes lists every node of the certified ledger. A replica that was removed from the configuration counts
 // as ended.
 func registeredNodes(ctx context.Context, t *base.Target, f *base.TrustFlags) ([]founding.Registered, error) {
-	list, err := ledgerNodes(ctx, t, f, "")
+	list, err := ledgerNodes(ctx, t.History(), f)
 	if err != nil {
 		return nil, err
 	}

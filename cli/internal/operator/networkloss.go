@@ -60,7 +60,7 @@ func withMeters(ctx context.Context, t *base.Target, snapshot *follower.Snapshot
 	if !snapshot.OnDemand() {
 		return snapshot, nil
 	}
-	err = t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+	err = t.History().Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
 		ledger, err = endorsing.Count(ctx, client, snapshot)
 		return err
 	})
@@ -79,7 +79,7 @@ func (d *changeDraft) losses(ctx context.Context, before *state.Config, next *re
 func lossesOnLedger(ctx context.Context, t *base.Target, before *state.Config,
 	next *recordv1.NetworkConfig) ([]health.Cause, error) {
 	var silent []string
-	err := t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+	err := t.History().Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		status, err := client.GetStatus(ctx, &ledgerv1.GetStatusRequest{})
 		silent = health.NotSigning(status.GetCosigners())
 		return err
@@ -89,7 +89,7 @@ func lossesOnLedger(ctx context.Context, t *base.Target, before *state.Config,
 	}
 	var ledger health.Ledger
 	if health.EndsNodes(before.Message, next) {
-		snapshot, err := t.Certified(ctx, before.NetworkID.String())
+		snapshot, err := t.History().Certified(ctx, before.NetworkID.String())
 		if err != nil {
 			return nil, err
 		}
@@ -116,7 +116,7 @@ func (d *changeDraft) warnOfBodies(ctx context.Context, a *base.App, before, nex
 		if next.NotifiedBody(id) != nil {
 			continue
 		} else if d.history == "" && !raises {
-			if ledger, err := d.from.Certified(ctx, before.NetworkID.String()); err == nil {
+			if ledger, err := d.from.History().Certified(ctx, before.NetworkID.String()); err == nil {
 				if by, err := drafting.Subjects(ctx, ledger); err == nil {
 					count = strconv.Itoa(len(by[id]))
 				}

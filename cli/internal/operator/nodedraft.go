@@ -249,7 +249,7 @@ revoked.`,
 // cosigns reports whether a node is a replica of the configuration in force. It returns false if no replica responds,
 // so that an outage cannot delay the revocation of a compromised key.
 func cosigns(ctx context.Context, t *base.Target, id string) (member bool) {
-	_ = t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+	_ = t.History().Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		status, err := client.GetStatus(ctx, &ledgerv1.GetStatusRequest{})
 		member = slices.ContainsFunc(status.GetCosigners(), func(r *ledgerv1.Cosigner) bool { return r.GetNodeId() == id })
 		return err

@@ -85,7 +85,7 @@ func enlist(ctx context.Context, a *base.App, dir string, root crypto.Signer, ad
 
 // ledgerNode returns a node of the certified ledger. It returns the zero value if there is none or no replica answers.
 func ledgerNode(ctx context.Context, t *base.Target, id string) history.Node {
-	if list, err := ledgerNodes(ctx, t, new(base.TrustFlags), ""); err == nil {
+	if list, err := ledgerNodes(ctx, t.History(), new(base.TrustFlags)); err == nil {
 		if i := slices.IndexFunc(list.Nodes, func(n history.Node) bool { return n.ID == id }); i >= 0 {
 			return list.Nodes[i]
 		}
@@ -133,7 +133,7 @@ func submitAsNode(ctx context.Context, t *base.Target, e *envelope.Envelope) (in
 	if err != nil {
 		return 0, err
 	}
-	err = t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+	err = t.Audit().Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		response, err := election.Retry(ctx, func() (*ledgerv1.SubmitResponse, error) {
 			return client.Submit(ctx, &ledgerv1.SubmitRequest{Records: [][]byte{leaf}})
 		})

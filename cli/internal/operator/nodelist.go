@@ -9,9 +9,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
-	"github.com/lacre-metrology/lacre/core/trust"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/operate/change"
+	"github.com/lacre-metrology/lacre/internal/reading/blocks"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 func newNodeList(a *base.App) *cobra.Command {
@@ -31,21 +30,28 @@ Review each marked node. It is still in force, but was registered with a root
 key that has since been replaced, so anyone with the old key could have
 registered it. If it is not yours, revoke it with "lacre node revoke".
 
-Exit code: 0 success; 1 the replica serves a different ledger.`,
+Exit code: 0 success; 1 the replica serves a different ledger; 2 the ledger ends
+under replaced keys.`,
 		Example: `  lacre node list
   lacre node list --organisation county --json
   lacre node list --ledger /var/lib/lacre/data --trust trust`,
 		Args: base.Exactly(0),
 		RunE: func(c *cobra.Command, _ []string) error {
-			list, err := ledgerNodes(c.Context(), &t, &tr, dir)
+			list, replaced, err := readNodes(c.Context(), t.History().OrReplaced(), &tr, dir)
 			if err != nil {
 				return err
 			}
 			list = list.Of(organisations...)
 			if a.Brief() {
-				return printNodeTable(a, list, &tr)
+				err = printNodeTable(a, list, &tr)
+			} else {
+				err = a.Print(list, base.Plain(list.String()))
 			}
-			return a.Print(list, base.Plain(list.String()))
+			if err == nil && replaced {
+				a.Say("%s", blocks.Unconfirmed)
+				return base.Exit(base.ExitUndecidable)
+			}
+			return err
 		},
 	})
 	t.Flags(c)
@@ -58,27 +64,30 @@ Exit code: 0 success; 1 the replica serves a different ledger.`,
 	return c
 }
 
-// ledgerNodes reads the certified list of nodes from a replica, or from a data directory.
-func ledgerNodes(ctx context.Context, t *base.Target, tr *base.TrustFlags, dir string) (*history.Nodes, error) {
-	bundle, err := tr.Required(t)
-	if err != nil {
-		return nil, err
-	}
-	list, err := readNodes(ctx, t, bundle, dir)
-	if errors.Is(err, history.ErrRefuted) {
-		return nil, &base.ExitError{Code: base.ExitRefuted, Err: err}
-	}
+// ledgerNodes reads the certified list of nodes from a replica.
+func ledgerNodes(ctx context.Context, ledger base.Ledger, tr *base.TrustFlags) (*history.Nodes, error) {
+	list, _, err := readNodes(ctx, ledger, tr, "")
 	return list, err
 }
 
-func readNodes(ctx context.Context, t *base.Target, bundle *trust.Bundle, dir string) (list *history.Nodes,
-	err error) {
-	if info, err := os.Stat(dir); dir != "" && (err != nil || !info.IsDir()) {
-		return nil, base.Usage("--ledger %s is not a directory: give the data directory of a replica", dir)
+// readNodes is like ledgerNodes, but reads a data directory if dir is not empty. It also reports whether the ledger
+// ends under replaced keys.
+func readNodes(ctx context.Context, ledger base.Ledger, tr *base.TrustFlags,
+	dir string) (list *history.Nodes, replaced bool, err error) {
+	bundle, err := tr.Required(ledger.Target)
+	if err != nil {
+		return nil, false, err
 	}
-	err = t.Ask(ctx, dir, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		list, err = base.Present(client).Nodes(ctx, change.Newer(ctx, client, bundle))
+	if info, err := os.Stat(dir); dir != "" && (err != nil || !info.IsDir()) {
+		return nil, false, base.Usage("--ledger %s is not a directory: give the data directory of a replica", dir)
+	}
+	err = ledger.Trusting(bundle).Ask(ctx, dir, func(ctx context.Context, v *view.View) error {
+		replaced = v.Replaced
+		list, err = v.Statements().Nodes(ctx, v.Trust)
 		return err
 	})
-	return list, err
+	if errors.Is(err, history.ErrRefuted) {
+		err = &base.ExitError{Code: base.ExitRefuted, Err: err}
+	}
+	return list, replaced, err
 }

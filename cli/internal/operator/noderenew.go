@@ -161,7 +161,7 @@ func (r *renewCommand) renewableKey(ctx context.Context, network *netdir.Network
 func (r *renewCommand) register(ctx context.Context, a *base.App, dir string, renewal *founding.Renewal,
 	spki identity.SPKI) error {
 	id := renewal.Node.ID
-	ledger, err := r.Certified(ctx, "")
+	ledger, err := r.History().Certified(ctx, "")
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/screen"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/text/table"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 func newNodeShow(a *base.App) *cobra.Command {
@@ -24,11 +24,8 @@ func newNodeShow(a *base.App) *cobra.Command {
 		Example: `  lacre node show gateway`,
 		Args:    base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			list, err := ledgerNodes(c.Context(), &t, &trusted, "")
+			list, err := ledgerNodes(c.Context(), t.Present(), &trusted)
 			if err != nil {
-				return err
-			}
-			if err := t.CheckKnown(c.Context(), time.Now()); err != nil {
 				return err
 			}
 			i := slices.IndexFunc(list.Nodes, func(n history.Node) bool { return n.ID == args[0] })
@@ -41,6 +38,7 @@ func newNodeShow(a *base.App) *cobra.Command {
 		},
 	})
 	t.Flags(c)
+	t.StaleFlag(c, view.DefaultLimit)
 	trusted.Flags(c)
 	return c
 }

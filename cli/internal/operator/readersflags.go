@@ -73,7 +73,7 @@ func (r *readersFlags) namesInstrument() bool {
 
 // approvedInstruments returns the name of every module that the network has ever approved.
 func approvedInstruments(ctx context.Context, from *base.Target, network digest.Digest) ([]string, error) {
-	ledger, err := from.Certified(ctx, network.String())
+	ledger, err := from.History().Certified(ctx, network.String())
 	if err != nil {
 		return nil, fmt.Errorf("cannot check the instruments in --readers: %w", err)
 	}

@@ -75,7 +75,7 @@ type targetLedger struct{ *base.Target }
 
 func (l targetLedger) Read(ctx context.Context) (*follower.Snapshot, []founding.Registered, error) {
 	// The snapshot is read first, so that the list of nodes is no older.
-	snapshot, err := l.Certified(ctx, "")
+	snapshot, err := l.History().Certified(ctx, "")
 	if err != nil {
 		return nil, nil, err
 	}

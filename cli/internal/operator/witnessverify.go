@@ -12,10 +12,9 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
 	"github.com/lacre-metrology/lacre/core/witness"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 	"github.com/lacre-metrology/lacre/internal/text/redact"
-	"github.com/lacre-metrology/lacre/operate/change"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 // witnessed is the outcome of `witness verify`.
@@ -96,9 +95,8 @@ missing, or the keys that certified the checkpoint have been replaced and
 
 // extends asks a replica to prove that its current ledger extends the witnessed one.
 func extends(ctx context.Context, t *base.Target, bundle *trust.Bundle, w *witnessed) error {
-	return t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		bundle := change.Newer(ctx, client, bundle)
-		today, err := feeder.Extended(ctx, client, bundle, w.Checkpoint)
+	return t.Audit().Trusting(bundle).View(ctx, func(ctx context.Context, v *view.View) error {
+		today, err := feeder.Extended(ctx, v, v.Trust, w.Checkpoint)
 		if another := (*feeder.AnotherLedgerError)(nil); errors.As(err, &another) {
 			w.Verdict = receipt.Refuted
 			w.Conclusion = err.Error() +
@@ -107,7 +105,7 @@ func extends(ctx context.Context, t *base.Target, bundle *trust.Bundle, w *witne
 			return nil
 		}
 		if err == nil && w.Unconfirmed != "" {
-			err = new(blocks.Settler).Settle(ctx, client, bundle, w.Checkpoint)
+			err = new(blocks.Settler).Settle(ctx, v, v.Trust, w.Checkpoint)
 		}
 		if err == nil {
 			w.Unconfirmed, w.Today = "", fmt.Sprintf("the replica's %d records extend it", today.Size)

@@ -17,7 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/operate/change"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 // billOutput is the JSON output for a bill file.
@@ -132,12 +132,9 @@ func unusedParts(bill *billfile.Verified) (notes []string) {
 func (t *todayFlags) consultBill(ctx context.Context, bill *billfile.Verified, trusted *trust.Bundle,
 	withLater bool) error {
 	answered := false
-	err := t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
-		trusted = change.Newer(ctx, client, trusted)
-		if err := base.CheckCertifiedSince(ctx, client, time.Now().Add(-t.stale)); err != nil {
-			return err
-		}
-		ledger := bills.Ledger{Client: client, Trust: trusted}
+	err := t.Present().Trusting(trusted).View(ctx, func(ctx context.Context, v *view.View) error {
+		trusted = v.Trust
+		ledger := bills.Ledger{Client: v, Trust: trusted}
 		today, err := ledger.Today(ctx, bill)
 		if err != nil {
 			return err

@@ -103,7 +103,7 @@ verified, but its result cannot be recomputed.`,
 			}
 			var answer *ledgerv1.GetBundleResponse
 			var table []byte
-			err = t.Replica(c.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+			err = t.History().Replica(c.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 				answer, err = client.GetBundle(ctx, casefile.BundleRequest(key, check, withoutRawVector))
 				if err == nil {
 					table, err = history.TableFile(ctx, client, answer.GetBundle())

@@ -94,7 +94,7 @@ type fetchedReceipt struct {
 // against that checkpoint.
 func fetchReceipt(ctx context.Context, t *base.Target, key *ledgerv1.MeasurementKey, check []byte,
 	witnessedAt string) (got fetchedReceipt, err error) {
-	err = t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
+	err = t.History().Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		response, err := client.GetReceipt(ctx, &ledgerv1.GetReceiptRequest{Measurement: key, NoticeCheck: check})
 		if err != nil {
 			return err

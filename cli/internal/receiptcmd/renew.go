@@ -18,7 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/operate/change"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
@@ -119,9 +119,8 @@ func runRenew(ctx context.Context, a *base.App, r *renewRun, name string) error 
 	stamps, openStampsErr := r.Timestamps(ctx, r.timestamps)
 
 	var draft *renewalDraft
-	err = r.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-		trusted := change.Newer(ctx, client, pinned)
-		draft, err = draftRenewal(ctx, client, file, trusted, stamps)
+	err = r.History().Trusting(pinned).View(ctx, func(ctx context.Context, v *view.View) (err error) {
+		draft, err = draftRenewal(ctx, v, file, v.Trust, stamps)
 		return err
 	})
 	if err != nil {

@@ -15,15 +15,13 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/operate/change"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 // todayFlags hold --today and the replica to ask.
 type todayFlags struct {
 	base.Target
-	ask   bool
-	stale time.Duration
+	ask bool
 }
 
 func (t *todayFlags) flags(c *cobra.Command) {
@@ -37,9 +35,7 @@ func (t *todayFlags) flags(c *cobra.Command) {
 }
 
 func (t *todayFlags) staleFlag(c *cobra.Command) {
-	base.DurationVar(c.Flags(), &t.stale, "stale", 10*time.Minute,
-		"today's status is unknown if the replica's newest certificate is older than this")
-	base.Rare(c, "stale")
+	t.StaleFlag(c, 10*time.Minute)
 }
 
 // verifyInSandbox verifies file, and recomputes its result if the module is available.
@@ -89,18 +85,16 @@ func (t *todayFlags) consult(ctx context.Context, x *examination) error {
 	var current receiptcheck.Current
 	var standing *receipt.Standing
 	var statementsErr error // such as an unknown meter, which must not hide that the file is forged
-	snapshot, err := t.Certified(ctx, r.Sample.NetworkID.String(), seen)
-	if err == nil {
-		x.Today, standing, statementsErr = history.Since(snapshot, seen, r, time.Now().UnixNano())
-		err = t.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-			trusted = change.Newer(ctx, client, trusted)
-			if err := base.CheckCertifiedSince(ctx, client, time.Now().Add(-t.stale)); err != nil {
-				return err
-			}
-			current, err = history.Current(ctx, client, snapshot, x.checked.Sizes())
+	err := t.Present().Trusting(trusted).View(ctx, func(ctx context.Context, v *view.View) error {
+		trusted = v.Trust
+		snapshot, err := v.State(ctx, seen)
+		if err != nil {
 			return err
-		})
-	}
+		}
+		x.Today, standing, statementsErr = history.Since(snapshot, seen, r, time.Now().UnixNano())
+		current, err = history.Current(ctx, v, snapshot, x.checked.Sizes())
+		return err
+	})
 	if behind, ok := errors.AsType[*history.BehindError](statementsErr); ok {
 		err = fmt.Errorf("%w; ask another one with --server", behind)
 	}

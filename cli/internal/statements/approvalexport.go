@@ -104,7 +104,7 @@ func (j *Judging) file(ctx context.Context, path string) (*envelope.Envelope, []
 // it.
 func (j *Judging) approved(ctx context.Context, module string) (*envelope.Envelope, []signature.Key, error) {
 	seen := history.NewChronicle(history.NoRecord, history.AllModules, record.SubjectNetwork)
-	ledger, err := j.Certified(ctx, "", seen)
+	ledger, err := j.History().Certified(ctx, "", seen)
 	if err != nil {
 		return nil, nil, err
 	}

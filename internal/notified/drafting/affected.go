@@ -229,7 +229,7 @@ func (s *summariser) measurements(ctx context.Context, e *effect) Phrase {
 				page, err = client.ListMeasurements(ctx, request)
 				return err
 			}
-			if s.Certified == nil || s.work >= maxWork || s.Network.Replica(ctx, list) != nil {
+			if s.Certified == nil || s.work >= maxWork || s.AtPresent().Network.Replica(ctx, list) != nil {
 				s.work = maxWork
 				return Phrase{"count or more", with{"n": total}}
 			}

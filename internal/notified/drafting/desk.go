@@ -13,6 +13,7 @@
 package drafting
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -59,6 +60,9 @@ type Desk struct {
 	NoReplica bool
 	// Replicas, if not nil, replaces Network for the checks of a submission, which need the replicas' newest state.
 	Replicas Network
+	// Present, if not nil, replaces Network for answers that an old ledger could make wrong. A draft is not among
+	// them, because the network refuses one that does not follow the newest statement.
+	Present Network
 	// Offline, if not nil, is the position of the next statement. Approvals, changes of status and key rollovers are
 	// then drafted without a connection.
 	Offline *statement.Place
@@ -72,6 +76,13 @@ type Desk struct {
 	Submitting bool
 	// Authority determines who may sign.
 	Authority Authority
+}
+
+// AtPresent returns a copy of the desk that reads only a recent ledger.
+func (d *Desk) AtPresent() *Desk {
+	present := *d
+	present.Network = cmp.Or(d.Present, d.Network)
+	return &present
 }
 
 func (d *Desk) note(format string, args ...any) { d.User.Note(fmt.Sprintf(format, args...)) }

@@ -38,6 +38,12 @@ type Replica struct {
 	Conn   grpc.ClientConnInterface     // the connection of Client; needed only in a Conn
 }
 
+// Over returns the node at the other end of a connection. A node other than a replica answers GetStatus with
+// UNIMPLEMENTED, which still shows that it is reachable.
+func Over(name string, conn grpc.ClientConnInterface) Replica {
+	return Replica{Name: name, Client: ledgerv1.NewLedgerServiceClient(conn), Conn: conn}
+}
+
 // Order remembers which replicas to prefer. The zero value is ready for concurrent use.
 type Order struct {
 	mu       sync.Mutex
