@@ -128,7 +128,7 @@ func (w *noticeWriter) addReveals(ctx context.Context, checked *receiptcheck.Ver
 		return nil
 	}
 	if w.reveals == nil {
-		if err := w.fetchReveals(ctx); err != nil {
+		if err := w.indexReveals(ctx); err != nil {
 			return base.Undecided(ctx, fmt.Errorf("cannot read the canary tests: %w", err))
 		}
 	}
@@ -137,9 +137,9 @@ func (w *noticeWriter) addReveals(ctx context.Context, checked *receiptcheck.Ver
 	return err
 }
 
-// fetchReveals sets w.reveals. A reveal is the statement that identifies the signals of a canary test.
-func (w *noticeWriter) fetchReveals(ctx context.Context) error {
-	all, err := w.replica.Reveals(ctx)
+// indexReveals sets w.reveals. A reveal is the statement that identifies the signals of a canary test.
+func (w *noticeWriter) indexReveals(ctx context.Context) error {
+	all, err := w.fetchReveals(ctx)
 	if err != nil {
 		return err
 	}

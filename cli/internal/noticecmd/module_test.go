@@ -16,7 +16,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/objections"
-	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 // The endorser in this test supplies the module to anyone, as it would if it had not seen the renewal.
@@ -39,7 +38,7 @@ func TestANoticeHasTheModuleOnlyWhileItIsPublic(t *testing.T) {
 		for source, given := range map[string][]byte{"an endorser": nil, "--module": algorithm.Module} {
 			w := &noticeWriter{dir: t.TempDir(), page: "https://radar.example/check/", zone: time.UTC,
 				stale: math.MaxInt64, trust: n.Trust(), reveals: must(objections.Of(nil)), runner: heightRunner{},
-				modules: map[digest.Digest][]byte{n.Algorithm: given}, replica: &view.View{LedgerServiceClient: &fixedReplica{answer: answer}},
+				modules: map[digest.Digest][]byte{n.Algorithm: given}, replica: &fixedReplica{answer: answer},
 				fetchModule: func(context.Context, digest.Digest) []byte { return algorithm.Module }}
 			row := w.process(t.Context(), listRow{meter: "m-1", counter: 1})
 			if row.Status != statusReady {

@@ -209,6 +209,7 @@ func runNotice(ctx context.Context, a *base.App, r *noticeRun, args []string) er
 	w.fetchModule = r.PublicModules(a)
 	return r.Present().Trusting(w.trust).View(ctx, func(ctx context.Context, v *view.View) error {
 		w.replica = v
+		w.fetchReveals = v.Reveals
 		w.trust = v.Trust
 		if w.reader == nil {
 			return writeNotices(ctx, a, w, list)

@@ -74,7 +74,7 @@ func TestLinkLeadsToTheCheckPage(t *testing.T) {
 		"https://me:secret@radar.example":   "",
 		"https://radar.example/#a":          "",
 	} {
-		r := noticeRun{out: "out", stale: 1, url: site}
+		r := noticeRun{out: "out", url: site}
 		if got, err := r.check(); got != want || (err != nil) != (want == "") {
 			t.Errorf("%s: got %q, %v; want %q", site, got, err, want)
 		}

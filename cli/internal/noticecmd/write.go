@@ -20,27 +20,28 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/sitelink"
 	"github.com/lacre-metrology/lacre/internal/objections"
-	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
 
 // noticeWriter turns measurements into notices, over one connection to a replica and one to a gateway.
 type noticeWriter struct {
-	dir, page string
-	zone      *time.Location
-	language  string
-	stale     time.Duration
-	trust     *trust.Bundle
-	runner    receipt.Runner
-	replica   *view.View
-	gateway   evidencev1.EvidenceServiceClient
-	reader    *evidencecmd.Reader // nil without --key
-	reveals   *objections.Index   // nil until the first bundle has arrived
-	withdraw  bool                // withdraw every notice, and ask no replica
-	reissue   bool                // write notices with recalculated values
-	reissued  map[string][]uint64 // the result of findReissued
+	dir, page    string
+	zone         *time.Location
+	language     string
+	stale        time.Duration
+	trust        *trust.Bundle
+	runner       receipt.Runner
+	replica      ledgerv1.LedgerServiceClient
+	fetchReveals func(context.Context) ([]receipt.Stated, error)
+	gateway      evidencev1.EvidenceServiceClient
+	reader       *evidencecmd.Reader // nil without --key
+	reveals      *objections.Index   // nil until the first bundle has arrived
+	withdraw     bool                // withdraw every notice, and ask no replica
+	reissue      bool                // write notices with recalculated values
+	reissued     map[string][]uint64 // the result of findReissued
 
 	stamps      *feeder.Timestamps       // nil if there are none
 	authorities string                   // the file given by --authorities
