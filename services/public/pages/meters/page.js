@@ -72,14 +72,15 @@
     return [
       el("p", { class: "lead" }, t("lead", { count: lacre.number(found.registered) })),
       lacre.meters.search(t("search"), (q) => go({ ...query, q })),
-      el("div", { class: "choices", role: "group", "aria-label": t(lacre.oldDate ? "lastState" : "state") },
+      el("div", { class: "choices", role: "group", "aria-label": lacre.meters.stateTitle() },
         choice("", good + doubt + bad), choice("good", good), choice("doubt", doubt), choice("bad", bad)),
       el("section", { class: "card" }, lacre.table({
         caption: t("caption", { count: lacre.number(found.found), ago: lacre.ago(found.as_of) }), rows: found.meters,
           empty: t("nothing"),
         columns: [
           { title: t("meter"), cell: (row) => lacre.meters.link(row.meter), sort: (row) => row.meter },
-          { title: t(lacre.oldDate ? "lastState" : "state"), cell: (row) => lacre.meters.state(row), sort: (row) => row.light + row.standing },
+          { title: lacre.meters.stateTitle(), cell: (row) => lacre.meters.state(row),
+            sort: (row) => row.light + row.standing },
           { title: t("place"), cell: (row) => el("span", null, lacre.meters.place(row.site, row.hidden)),
             sort: (row) => row.site?.name || "" },
           { title: t("measures"), cell: (row) => lacre.instrument(row.instrument),

@@ -30,6 +30,9 @@ lacre.meters = {
     "decommissioned": "decommissioned",
   }),
 
+  /** Returns the title of a column of states. An old ledger does not give today's. */
+  stateTitle: () => lacre.metersWords(lacre.oldDate ? "lastState" : "state"),
+
   /**
    * Returns a badge for a meter's state, and another if its data are shown as corrected.
    * @param {{light: Light, standing: string, doubted?: boolean, corrected?: boolean, ends_soon?: boolean,

@@ -58,10 +58,11 @@
           { title: t("lanes"), cell: (row) => el("div", { class: "lanes" },
             row.meters.map((m) => el("span", { class: "whole" },
             lacre.meters.link(m.meter), m.lane ? " " + t("lane", { lane: m.lane }) : null))) },
-          { title: t(lacre.oldDate ? "lastState" : "state"), cell: (row) => el("div", { class: "lanes" }, row.meters.filter((m, i, all) =>
-            all.findIndex((other) => other.light === m.light && other.standing === m.standing) === i)
-            .map(lacre.meters.state)),
-              sort: (row) => row.light },
+          { title: lacre.meters.stateTitle(),
+            cell: (row) => el("div", { class: "lanes" }, row.meters.filter((m, i, all) =>
+              all.findIndex((other) => other.light === m.light && other.standing === m.standing) === i)
+              .map(lacre.meters.state)),
+            sort: (row) => row.light },
           { title: t("coordinates"), cell: (row) => row.latitude === undefined || row.longitude === undefined ?
             el("span", { class: "quiet" }, t("noCoordinates")) : lacre.number(row.latitude, 4) + "°, " +
               lacre.number(row.longitude, 4) + "°" },
