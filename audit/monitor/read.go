@@ -97,7 +97,7 @@ func (m *Monitor) take(ctx context.Context, r Replica, run []*blocks.Served) err
 	if err != nil {
 		return err
 	}
-	if err := m.network.Check(ctx, r.Client, c); err != nil {
+	if err := m.network.Check(ctx, r.Client, m.verifier, c); err != nil {
 		return fmt.Errorf("block %d: %w", last.GetHeight(), err)
 	}
 	subject := "replica/" + r.Name

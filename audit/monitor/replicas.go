@@ -156,7 +156,7 @@ func (m *Monitor) evidence(ctx context.Context, ref state.BlockRef, other shown)
 		}
 		c, err := tlog.ParseCertificate(response.GetCertificate())
 		isOfBlock := err == nil && c.Checkpoint.Size == ref.Size && c.Checkpoint.Root == ref.Root
-		if isOfBlock && m.network.Check(ctx, r.Client, c) == nil {
+		if isOfBlock && m.network.Check(ctx, r.Client, m.verifier, c) == nil {
 			return []string{string(response.GetCertificate()), other.Note}
 		}
 	}

@@ -109,10 +109,11 @@ func (k knowledge) date(c *tlog.Certificate) (time.Time, error) {
 
 // Check verifies the certificate of any block. If the trust bundle rejects it, Check learns the configurations of the
 // replica that served it, and tries again. The Network must have a pinned trust bundle.
-func (n *Network) Check(ctx context.Context, client ledgerv1.LedgerServiceClient, c *tlog.Certificate) error {
-	err := n.Trust().Check(signature.Direct{}, c)
+func (n *Network) Check(ctx context.Context, client ledgerv1.LedgerServiceClient, v signature.Verifier,
+	c *tlog.Certificate) error {
+	err := n.Trust().Check(v, c)
 	if err == nil || n.Learn(ctx, client) != nil {
 		return err
 	}
-	return n.Trust().Check(signature.Direct{}, c)
+	return n.Trust().Check(v, c)
 }
