@@ -72,7 +72,8 @@ Without --until, that period ends at the newest heartbeat.
 in one pass over the blocks. With --json it prints one object per line.
 
 Exit code: 0 if the bill is complete; 1 if a window is refuted; 2 if something
-is missing or the trust bundle is too old to decide.`,
+is missing, no replica is recent (see --stale), or the trust bundle is too old
+to decide.`,
 		Example: `  lacre meter bill my-station --from 2026-01-01 --until 2026-02-01
   lacre meter bill my-station --from 2026-01-31T18:00:00Z --until 2026-01-31T19:30:00Z --csv
   lacre meter bill my-water-meter --sum volume --json

@@ -57,8 +57,8 @@ duplicating a row. Samples that reached the ledger late are appended at the end.
 and reports whether any measurement is missing. For a cumulative register, the
 total is the last reading minus the first.
 
-Exit code: 0 if all rows are verified; 1 if a row is refuted; 2 if the trust
-bundle is too old to decide.`,
+Exit code: 0 if all rows are verified; 1 if a row is refuted; 2 if no replica
+is recent (see --stale), or the trust bundle is too old to decide.`,
 		Example: `  lacre meter measurements my-meter --from 2026-01-31 --until 2026-02-01
   lacre meter measurements my-meter --csv --out speeds.csv
   lacre meter measurements my-meter --json --follow

@@ -59,9 +59,9 @@ since been contested or corrected.
 default is the network's first responding replica.
 
 Exit code: 0 the list is complete; 1 a row is refuted; 2 something may be
-missing, the trust bundle is too old to decide, or the ledger ends under
-replaced keys. A counter that is still in flight is reported, but does not count
-as missing.`,
+missing, no replica is recent (see --stale), the trust bundle is too old to
+decide, or the ledger ends under replaced keys. A counter that is still in
+flight is reported, but does not count as missing.`,
 		Example: `  lacre affected --module "speed 1.2.0" --from 2026-01-01 --until 2026-02-01
   lacre affected --module 1565914d --owners owners.csv --csv --out affected.csv
   lacre affected --meter my-meter --from 2026-01-31T08:00:00Z --json

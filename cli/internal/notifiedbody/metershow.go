@@ -45,8 +45,8 @@ func NewMeterShow(a *base.App) *cobra.Command {
 at --at, and the periods that are in doubt. "lacre meter history" has the
 module's parameters and every statement about the meter.
 
-The exit code is 0 for any registered meter, whatever its status. It is 2 if the
-replica had lost contact with the others by that time.`,
+The exit code is 0 for any registered meter, whatever its status. It is 2 if every
+replica had lost contact with the others by that time; see --stale.`,
 		Example: `  lacre meter show my-meter
   lacre meter show my-meter --at 2026-03-01T12:00:00Z --json`,
 		Args: base.Exactly(1),
