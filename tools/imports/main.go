@@ -1,5 +1,5 @@
-// Command imports checks that imports follow the layers in the layout table of docs/architecture.md, and
-// that core stays pure. It runs in the repository's root and prints each violation.
+// Command imports checks that imports follow the layers in the layout table of docs/architecture.md, that core stays
+// pure, and that only the view connects to the ledger. It runs in the repository's root and prints each violation.
 package main
 
 import (
@@ -35,7 +35,11 @@ func run() error {
 	if err != nil {
 		return err
 	}
-	if faults := all.check(packages); len(faults) > 0 {
+	connections, err := checkConnections(packages)
+	if err != nil {
+		return err
+	}
+	if faults := append(all.check(packages), connections...); len(faults) > 0 {
 		return errors.New(strings.Join(faults, "\n"))
 	}
 	return nil
@@ -45,11 +49,13 @@ func run() error {
 type listed struct {
 	ImportPath                         string
 	Imports, TestImports, XTestImports []string
+	GoFiles, IgnoredGoFiles            []string
 	Deps                               []string // the package's transitive dependencies, excluding its tests
 }
 
 func list() ([]listed, error) {
-	command := exec.Command("go", "list", "-json=ImportPath,Imports,TestImports,XTestImports,Deps", "./...")
+	command := exec.Command("go", "list", "-json=ImportPath,Imports,TestImports,XTestImports,GoFiles,IgnoredGoFiles,Deps",
+		"./...")
 	command.Stderr = os.Stderr
 	out, err := command.Output()
 	if err != nil {
