@@ -26,21 +26,30 @@ func (r *run) module(view state.View, m *measurement) (*module, error) {
 	if known := r.modules[m.approval]; known != nil {
 		return known, nil
 	}
-	found, approved, err := approvedModule(view, m.Module)
+	found, approved, err := r.described.inForce(view, m.Module)
 	if err == nil && approved == m.approval { // do not cache an approval from later in the same block
 		r.modules[m.approval] = found
 	}
 	return found, err
 }
 
-// approvedModule returns a module as described by its approval in force, and the
+// descriptions caches modules by the digest of their approval. Parsing an approval is costly, and each meter's file
+// needs one.
+type descriptions map[digest.Digest]*module
+
+// inForce returns a module as described by its approval in force, and the
 // digest of that approval.
-func approvedModule(view state.View, algorithm digest.Digest) (*module, digest.Digest, error) {
+func (d descriptions) inForce(view state.View, algorithm digest.Digest) (*module, digest.Digest, error) {
 	m := &module{digest: algorithm}
 	value, err := state.GetAlgorithm(view, algorithm)
 	if err != nil || value == nil {
 		return m, digest.Zero, err
 	}
+	approved := digest.Digest(value.GetApproval())
+	if known := d[approved]; known != nil {
+		return known, approved, nil
+	}
+
 	terms, err := approval.ParseAccepted(value.GetApprovalPayload())
 	if err != nil {
 		return nil, digest.Zero, err
@@ -54,7 +63,8 @@ func approvedModule(view state.View, algorithm digest.Digest) (*module, digest.D
 	if known, build := instrument.ByModule(algorithm); known != nil {
 		m.width = build.HistogramWidth
 	}
-	return m, digest.Digest(value.GetApproval()), nil
+	d[approved] = m
+	return m, approved, nil
 }
 
 // finish builds a day's files from the state after the newest block.
@@ -185,7 +195,7 @@ func (r *run) meter(view *follower.Snapshot, d *day, id string, head daily.Head)
 	if err != nil {
 		return nil, err
 	}
-	of, _, err := approvedModule(view, parameters.Algorithm)
+	of, _, err := r.described.inForce(view, parameters.Algorithm)
 	if err != nil {
 		return nil, err
 	}

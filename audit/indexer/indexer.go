@@ -82,7 +82,7 @@ func Read(ctx context.Context, client ledgerv1.LedgerServiceClient, o Options, t
 	}
 	r := &run{Options: o, client: client, take: take, newest: newest.GetHeight(), closed: -1, until: math.MaxInt64,
 		days: map[int64]*day{}, starts: map[int64][]byte{}, modules: map[digest.Digest]*module{},
-		known: new(objections.Index), signers: map[uint64]string{}}
+		known: new(objections.Index), signers: map[uint64]string{}, described: descriptions{}}
 	if !o.From.IsZero() {
 		r.from = dayOf(o.From.UnixNano())
 	}
@@ -141,6 +141,8 @@ type run struct {
 	signers map[uint64]string // the notified bodies that signed each known statement, separated by commas
 	read    uint64            // number of measurements read
 	told    uint64            // 1 + height at which provisional days were last emitted
+
+	described descriptions
 }
 
 type closedDay struct {

@@ -139,7 +139,7 @@ func describe(view *follower.Snapshot, id string, at int64) (*daily.Outlier, *cl
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	of, _, err := approvedModule(view, p.Algorithm)
+	of, _, err := descriptions{}.inForce(view, p.Algorithm)
 	if err != nil {
 		return nil, nil, nil, err
 	}

@@ -76,7 +76,7 @@ func (o *objector) meter(id string, row *daily.Meter) error {
 	if err != nil {
 		return err
 	}
-	of, _, err := approvedModule(o.view, parameters.Algorithm)
+	of, _, err := o.run.described.inForce(o.view, parameters.Algorithm)
 	if err != nil {
 		return err
 	}
