@@ -113,7 +113,7 @@ func (r *run) fetchTested(ctx context.Context, b *block) error {
 					continue
 				}
 				s.Recorded = true
-				m, index, err := s.Fetch(ctx, r.client, r.chain.Newest().Head())
+				m, index, err := s.Fetch(ctx, r.source.today, r.chain.Newest().Head())
 				if err != nil {
 					return err
 				}

@@ -16,15 +16,16 @@ import (
 // begin chooses where the reading starts: shortly before the first wanted day if the register can be proven there,
 // and otherwise at the kept state or the genesis block.
 func (r *run) begin(ctx context.Context) (err error) {
+	today := r.source.today
 	var l *period.Ledger
 	if r.from > 0 || !r.Until.IsZero() {
-		if l, err = period.Open(ctx, r.client, r.Trust); err != nil && !errors.Is(err, period.ErrReplay) {
+		if l, err = period.Open(ctx, today, today.Trust); err != nil && !errors.Is(err, period.ErrReplay) {
 			return err
 		}
 	}
 	if l != nil {
 		r.network = l.NetworkID
-	} else if r.network, err = networkOf(ctx, r.client, r.Trust); err != nil {
+	} else if r.network, err = networkOf(ctx, today, today.Trust); err != nil {
 		return err
 	}
 	if r.chain = r.resume(); r.chain == nil {
@@ -92,7 +93,7 @@ func (r *run) skip(ctx context.Context, l *period.Ledger) error {
 	if err != nil {
 		return err
 	}
-	chain, err := follower.ChainAt(ctx, r.client, register, certificate)
+	chain, err := follower.ChainAt(ctx, r.source.today, register, certificate)
 	if err != nil {
 		return err
 	}

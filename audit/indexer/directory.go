@@ -73,7 +73,8 @@ func (d *Directory) Has(day string) bool {
 }
 
 // Next returns the day after the newest closed day, and the Options.Kept value with which to resume there. The time is
-// zero if no day is closed.
+// zero if no day is closed. The value also has the checkpoints of the closed days, which Read then proves. Pass it even
+// if the reading begins at another day.
 func (d *Directory) Next() (next time.Time, kept []byte, err error) {
 	if len(d.index.Spans) == 0 {
 		return next, nil, nil
@@ -82,11 +83,15 @@ func (d *Directory) Next() (next time.Time, kept []byte, err error) {
 	if err != nil {
 		return next, nil, err
 	}
-	kept, err = os.ReadFile(filepath.Join(d.dir, keptName))
-	if errors.Is(err, fs.ErrNotExist) {
-		err = nil
+	resumeState, err := os.ReadFile(filepath.Join(d.dir, keptName))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return next, nil, err
 	}
-	return newest.AddDate(0, 0, 1), kept, err
+	published, err := d.publication()
+	if err != nil {
+		return next, nil, err
+	}
+	return newest.AddDate(0, 0, 1), published.encode(resumeState), nil
 }
 
 // OtherFileError indicates that a file of a closed day differs from the one
@@ -123,6 +128,9 @@ func (d *Directory) Write(day *Day) error {
 				return err
 			}
 		}
+		if err := d.removeOtherMeters(s.Day, files); err != nil {
+			return err
+		}
 		if err := d.writeSupplements(day); err != nil {
 			return err
 		}
@@ -152,6 +160,25 @@ func (d *Directory) Write(day *Day) error {
 		return err
 	}
 	return os.RemoveAll(filepath.Join(d.dir, filepath.FromSlash(daily.Folder(s.Day, true))))
+}
+
+// removeOtherMeters removes the provisional files of the meters that a day no longer has, such as those whose
+// registration a recovery dropped.
+func (d *Directory) removeOtherMeters(day string, files map[string][]byte) error {
+	folder := filepath.Join(d.dir, filepath.FromSlash(daily.Folder(day, true)))
+	names, err := fs.Glob(os.DirFS(folder), daily.MeterName("*"))
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if files[name] != nil {
+			continue
+		}
+		if err := os.Remove(filepath.Join(folder, filepath.FromSlash(name))); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // files returns the encoded files of a day, keyed by their names in its folder.

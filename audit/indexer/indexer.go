@@ -8,6 +8,7 @@
 //     signatures of meters and endorsers.
 //   - No output is derived from uncertified blocks, nor, unless Options.Unconfirmed is set, from blocks that the keys
 //     in force do not confirm.
+//   - No day is added to a directory whose closed days are not in today's tree.
 //   - Memory use is proportional to the number of meters times the number of provisional days, not to the number of
 //     measurements. The exception is a charging session or a sample of intervals, which takes about 100 bytes.
 //   - The files do not depend on the number of cores. The clock is used only to pace provisional days.
@@ -24,13 +25,13 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/audit/daily"
 	"github.com/lacre-metrology/lacre/audit/events"
+	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/objections"
-	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
@@ -43,7 +44,7 @@ type Options struct {
 	// errors are then passed to Failed and retried.
 	Every  time.Duration
 	Failed func(error)
-	// Kept is an earlier Day.Kept. Reading resumes from it unless an earlier day is
+	// Kept is an earlier Day.Kept, or the result of Directory.Next. Reading resumes from it unless an earlier day is
 	// requested.
 	Kept     []byte
 	Progress func(Progress) // may be nil
@@ -75,33 +76,34 @@ type Day struct {
 // Read calls the callback with each requested day once it is closed, in order, and then with the provisional days. It
 // returns after the newest certified block or the last requested day. If Options.Every is set, it continues past the
 // newest block until ctx ends.
+//
+// Read emits nothing from a ledger that lacks the checkpoint of a closed day, as it does after a recovery has dropped
+// blocks. This covers the days that Read has emitted and, if Options.Kept comes from Directory.Next, those of that
+// directory. The error is then an *OtherFileError. It wraps history.ErrUndecided instead if the replica may only be
+// behind.
 func Read(ctx context.Context, client ledgerv1.LedgerServiceClient, o Options, take func(*Day) error) error {
-	newest, err := client.GetCheckpoint(ctx, &ledgerv1.GetCheckpointRequest{})
+	published, resumeState, err := decodePublication(o.Kept)
 	if err != nil {
 		return err
 	}
-	r := &run{Options: o, client: client, take: take, newest: newest.GetHeight(), closed: -1, until: math.MaxInt64,
-		days: map[int64]*day{}, starts: map[int64][]byte{}, modules: map[digest.Digest]*module{},
-		known: new(objections.Index), signers: map[uint64]string{}, described: descriptions{}}
-	if !o.From.IsZero() {
-		r.from = dayOf(o.From.UnixNano())
-	}
-	if !o.Until.IsZero() {
-		r.until = dayOf(o.Until.UnixNano())
-	}
-	if err := r.begin(ctx); err != nil {
-		return err
-	}
-	if err := r.approach(ctx); err != nil {
-		return err
-	}
+	o.Kept = resumeState
+	r := newRun(newSource(client, o, published), o, take)
+
+	started := false
 	for {
-		done, err := r.follow(ctx)
-		var refused *refusedError
+		done := false
+		err := r.prepare(ctx)
+		if err == nil {
+			started = true
+			done, err = r.follow(ctx)
+		}
+
+		_, refused := errors.AsType[*refusedError](err)
+		mayPass := started || errors.Is(err, history.ErrUndecided)
 		switch {
 		case err == nil && (o.Every == 0 || done):
 			return r.conclude(ctx)
-		case o.Every == 0 || errors.As(err, &refused):
+		case o.Every == 0 || refused || !mayPass:
 			return err
 		case err != nil && ctx.Err() == nil:
 			o.Failed(err)
@@ -110,6 +112,54 @@ func Read(ctx context.Context, client ledgerv1.LedgerServiceClient, o Options, t
 			return nil //nolint:nilerr // the normal way to stop polling.
 		}
 	}
+}
+
+// newRun returns a run that has read nothing.
+func newRun(s *source, o Options, take func(*Day) error) *run {
+	r := &run{
+		Options:   o,
+		source:    s,
+		take:      take,
+		closed:    -1,
+		until:     math.MaxInt64,
+		days:      map[int64]*day{},
+		starts:    map[int64][]byte{},
+		modules:   map[digest.Digest]*module{},
+		known:     new(objections.Index),
+		signers:   map[uint64]string{},
+		described: descriptions{},
+	}
+	if !o.From.IsZero() {
+		r.from = dayOf(o.From.UnixNano())
+	}
+	if !o.Until.IsZero() {
+		r.until = dayOf(o.Until.UnixNano())
+	}
+	return r
+}
+
+// prepare opens today's ledger, and moves the reading to the first day that is still wanted unless it has begun. If a
+// recovery has dropped blocks that were read but closed no day, the reading begins again.
+func (r *run) prepare(ctx context.Context) error {
+	if err := r.source.open(ctx); err != nil {
+		return err
+	}
+	if r.begun {
+		if err := r.requireConfirmed(ctx); !errors.Is(err, errReadDropped) {
+			return err
+		}
+		r.Kept = nil
+	}
+
+	*r = *newRun(r.source, r.Options, r.take)
+	if err := r.begin(ctx); err != nil {
+		return err
+	}
+	if err := r.approach(ctx); err != nil {
+		return err
+	}
+	r.begun = true
+	return nil
 }
 
 // refusedError marks an error that a retry cannot fix, from either the ledger or the take
@@ -121,14 +171,12 @@ func (e *refusedError) Unwrap() error { return e.error }
 // run holds the state of one call to Read.
 type run struct {
 	Options
-	client      ledgerv1.LedgerServiceClient
+	source      *source
 	network     digest.Digest
 	take        func(*Day) error
 	from, until int64 // wanted days
-	newest      uint64
 	chain       *follower.Chain
-	settler     blocks.Settler
-	current     bool // the chain has had a certificate of the trust bundle's newest keys
+	begun       bool // the chain has reached the first wanted day
 
 	approachEnd, followEnd uint64 // heights before which approach and follow probably stop; 0 if unknown
 
@@ -147,7 +195,8 @@ type run struct {
 
 type closedDay struct {
 	*Day
-	height uint64
+	number   int64
+	closedBy state.BlockRef
 }
 
 // lead returns how long before the start of a day its first measurement can be recorded, under the
@@ -198,8 +247,11 @@ func (r *run) add(b *block) error {
 		return fmt.Errorf("block %d: %w", b.height, err)
 	}
 	if r.Progress != nil {
-		r.Progress(Progress{Height: b.height, Newest: max(r.newest, b.height), Measurements: r.read,
-			Day: dayText(dayOf(b.blockTime))})
+		newest := b.height
+		if ledger := r.source.today.Ledger; ledger != nil {
+			newest = max(newest, ledger.Head.Height)
+		}
+		r.Progress(Progress{Height: b.height, Newest: newest, Measurements: r.read, Day: dayText(dayOf(b.blockTime))})
 	}
 	return nil
 }
@@ -267,7 +319,7 @@ func (r *run) count(b *block) error {
 			return err
 		}
 		d.Kept = r.starts[r.closed+1] // nil if there was no block; resuming then re-reads one more day
-		r.waiting = append(r.waiting, closedDay{d, b.height})
+		r.waiting = append(r.waiting, closedDay{d, r.closed, r.chain.Newest().Head()})
 		delete(r.days, r.closed)
 		delete(r.starts, r.closed)
 	}
@@ -276,13 +328,17 @@ func (r *run) count(b *block) error {
 
 // emitClosed emits the closed days that are now certified.
 func (r *run) emitClosed(ctx context.Context) error {
-	for len(r.waiting) > 0 && r.chain.Certified() != nil && r.waiting[0].height <= r.chain.Certified().Head().Height {
+	certified := r.chain.Certified()
+	for len(r.waiting) > 0 && certified != nil && r.waiting[0].closedBy.Height <= certified.Head().Height {
 		if err := r.requireConfirmed(ctx); err != nil {
 			return err
 		}
-		if err := r.take(r.waiting[0].Day); err != nil {
+		d := r.waiting[0]
+		if err := r.take(d.Day); err != nil {
 			return &refusedError{err}
 		}
+		r.source.published.days = append(r.source.published.days, publishedDay{d.Summary.Day, d.closedBy})
+		r.From = time.Unix(0, (d.number+1)*dayNano) // where prepare would begin again
 		r.waiting = r.waiting[1:]
 	}
 	return nil

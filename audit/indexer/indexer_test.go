@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/lacre-metrology/lacre/audit/daily"
+	"github.com/lacre-metrology/lacre/audit/internal/period/periodtest"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/sample"
@@ -81,9 +82,26 @@ type client struct {
 	bodies atomic.Int64 // measurements that were sent in full; a stream reads ahead until it hears that its reader left
 }
 
-func (c *client) GetCheckpoint(context.Context, *ledgerv1.GetCheckpointRequest,
-	...grpc.CallOption) (*ledgerv1.GetCheckpointResponse, error) {
-	return &ledgerv1.GetCheckpointResponse{Height: c.n.Store.Head().Height}, nil
+// ListConfigurations is the first call of each reading. It makes the embedded client serve the newest blocks.
+func (c *client) ListConfigurations(ctx context.Context, q *ledgerv1.ListConfigurationsRequest,
+	_ ...grpc.CallOption) (*ledgerv1.ListConfigurationsResponse, error) {
+	c.LedgerServiceClient = periodtest.New(c.n.Network)
+	return c.LedgerServiceClient.ListConfigurations(ctx, q)
+}
+
+// GetCheckpoint withholds the newest certificate if the streams do.
+func (c *client) GetCheckpoint(ctx context.Context, q *ledgerv1.GetCheckpointRequest,
+	_ ...grpc.CallOption) (*ledgerv1.GetCheckpointResponse, error) {
+	response, err := c.LedgerServiceClient.GetCheckpoint(ctx, q)
+	if err != nil || c.tamper == nil {
+		return response, err
+	}
+	b := &ledgerv1.StreamBlocksResponse{Height: response.GetHeight(), Certificate: response.GetCertificate()}
+	c.tamper(b)
+	if b.Certificate == nil {
+		response.Certificate = nil
+	}
+	return response, nil
 }
 
 type stream struct {

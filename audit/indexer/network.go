@@ -6,14 +6,107 @@ import (
 	"fmt"
 
 	"github.com/lacre-metrology/lacre/audit"
+	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/reading/blocks"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
+
+// source is the ledger that Read follows. It outlasts a recovery.
+type source struct {
+	network *view.Network
+	replica view.Replica
+	need    view.Need
+
+	today     *view.View // nil before the first call of open
+	published publication
+}
+
+// newSource returns a source that has not been opened. Any age will do: only a block closes a day, and each file names
+// its checkpoint.
+func newSource(client ledgerv1.LedgerServiceClient, o Options, published publication) *source {
+	need := view.History()
+	if o.Unconfirmed != nil {
+		need = view.Audit()
+	}
+	return &source{
+		network:   view.New(view.Config{Trust: o.Trust}),
+		replica:   view.Replica{Name: "the replica", Client: client},
+		need:      need,
+		published: published,
+	}
+}
+
+// open moves to the newest view of the ledger. It fails unless that view has every published day.
+func (s *source) open(ctx context.Context) error {
+	v, err := s.network.Open(ctx, s.need, s.replica)
+	if reason.Of(err) == reason.UnsupportedVersion {
+		return &refusedError{err}
+	}
+	if errors.Is(err, history.ErrUndecided) {
+		return fmt.Errorf("cannot confirm the ledger: %w", err)
+	}
+	if err != nil {
+		return err
+	}
+	if err := s.checkPublished(ctx, v); err != nil {
+		return err
+	}
+	s.today = v
+	return nil
+}
+
+// checkPublished proves that the blocks that closed the published days are in the ledger of v.
+func (s *source) checkPublished(ctx context.Context, v *view.View) error {
+	if v.Ledger == nil || len(s.published.days) == 0 {
+		return nil // without a ledger, confirm fails
+	}
+	if known := s.network.Configurations(); known != nil && s.published.network != "" {
+		if served := known.NetworkID.String(); served != s.published.network {
+			return &refusedError{fmt.Errorf("the directory has the days of network %s, but the ledger belongs to "+
+				"network %s: give another directory", s.published.network, served)}
+		}
+	}
+	if s.today != nil && s.today.Ledger != nil {
+		// The previous view had every day, so one proof usually suffices.
+		if continues, err := contains(ctx, v.Ledger, s.today.Ledger.Head); err == nil && continues {
+			return nil
+		}
+	}
+
+	// An earlier release went on writing after a recovery, so the newest day does not vouch for the others.
+	for _, d := range s.published.days {
+		found, err := contains(ctx, v.Ledger, d.closedBy)
+		if err != nil {
+			return fmt.Errorf("cannot find the block that closed %s: %w", d.day, err)
+		}
+		if !found {
+			return &refusedError{&droppedError{d}}
+		}
+	}
+	return nil
+}
+
+// contains reports whether a ledger has a block. The error wraps history.ErrUndecided if the ledger may still reach it.
+func contains(ctx context.Context, ledger *blocks.Ledger, block state.BlockRef) (bool, error) {
+	head := ledger.Head
+	if block.Size <= head.Size {
+		root, _, err := ledger.RootAt(ctx, block.Size)
+		return root == block.Root, err
+	}
+	// Heights rise, and block times never fall (rule C4).
+	if block.Height <= head.Height || block.BlockTimeUnixNano < head.BlockTimeUnixNano {
+		return false, nil
+	}
+	return false, fmt.Errorf("%w: the replica's ledger ends at block %d, before block %d", history.ErrUndecided,
+		head.Height, block.Height)
+}
 
 // networkOf returns the network id, which is the digest of the genesis configuration. The trust bundle must accept
 // the first certificate, so a replica cannot substitute another ledger.
@@ -54,19 +147,37 @@ func networkOf(ctx context.Context, client ledgerv1.LedgerServiceClient, trusted
 	return id, errors.New("cannot read the beginning of the ledger: the replica has no certified block")
 }
 
-// settle checks the blocks that were read against the trust bundle's newest keys. The chain follows only the
-// configurations that the replica shows, so retired keys could continue it.
-func (r *run) settle(ctx context.Context) error {
+// errReadDropped reports that the blocks that were read are not those of the view.
+var errReadDropped = fmt.Errorf("%w: the blocks that were read are not in today's ledger", blocks.ErrRefuted)
+
+// confirm proves that the blocks that were read are in today's ledger. The chain follows only the configurations that
+// the replica shows, so retired keys could continue it, and it does not notice if a recovery drops its blocks.
+func (r *run) confirm(ctx context.Context) error {
 	read := r.chain.Certified()
-	if read == nil || len(r.Trust.Epochs()) == 1 {
+	if read == nil {
 		return nil
 	}
-	// After a certificate of the newest keys, only they and their successors can continue the chain.
-	r.current = r.current || blocks.Current(r.Trust, read.Certificate())
-	if r.current {
-		return nil
+	if ledger := r.source.today.Ledger; ledger != nil && read.Head().Size > ledger.Head.Size {
+		if err := r.source.open(ctx); err != nil {
+			return err
+		}
 	}
-	return r.settler.Settle(ctx, r.client, r.Trust, tlog.Checkpoint{Size: read.Head().Size, Root: read.Head().Root})
+
+	today := r.source.today
+	if today.Ledger == nil {
+		return blocks.ErrUntrusted
+	}
+	if today.Replaced {
+		return trust.ErrReplaced
+	}
+	found, err := contains(ctx, today.Ledger, read.Head())
+	if err != nil {
+		return fmt.Errorf("cannot confirm the blocks that were read: %w", err)
+	}
+	if !found {
+		return errReadDropped
+	}
+	return nil
 }
 
 // requireConfirmed fails unless the blocks that were read are confirmed, or the caller accepts a notice instead.
@@ -74,24 +185,15 @@ func (r *run) requireConfirmed(ctx context.Context) error {
 	if r.Unconfirmed != nil {
 		return nil
 	}
-	err := r.settle(ctx)
-	if err == nil {
-		return nil
-	}
-	err = fmt.Errorf("cannot confirm the ledger with the trust bundle's newest keys: %w", err)
-	if errors.Is(err, blocks.ErrRefuted) { // the chain is not part of today's ledger, so no retry can succeed
-		return &refusedError{err}
-	}
-	return err
+	return r.confirm(ctx)
 }
 
 // conclude reports unconfirmed blocks at the end of the reading: as a notice if the caller accepts one, or as an error.
 func (r *run) conclude(ctx context.Context) error {
-	if r.Unconfirmed == nil {
-		return r.requireConfirmed(ctx)
-	}
-	err := r.settle(ctx)
+	err := r.confirm(ctx)
 	switch {
+	case r.Unconfirmed == nil:
+		return err
 	case errors.Is(err, trust.ErrReplaced):
 		r.Unconfirmed(blocks.Unconfirmed)
 	case errors.Is(err, blocks.ErrUntrusted):

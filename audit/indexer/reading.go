@@ -24,8 +24,8 @@ func (r *run) blocks(ctx context.Context, view ledgerv1.StreamView, end uint64) 
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		read := func(limit uint64) bool {
-			served := blocks.Stream(ctx, r.client, &ledgerv1.StreamBlocksRequest{FromHeight: r.chain.Next(), View: view,
-				StopAtHead: true, Subtrees: true, Limit: limit})
+			served := blocks.Stream(ctx, r.source.today, &ledgerv1.StreamBlocksRequest{FromHeight: r.chain.Next(),
+				View: view, StopAtHead: true, Subtrees: true, Limit: limit})
 			goOn := true
 			for j := range decoded(ctx, view, blocks.Bounded(served)) { // drain, so that no reader outlives the call
 				<-j.done

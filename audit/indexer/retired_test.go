@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lacre-metrology/lacre/audit/internal/period/periodtest"
 	"github.com/lacre-metrology/lacre/core/trust"
-	"github.com/lacre-metrology/lacre/internal/reading/blocks/blockstest"
 )
 
 func TestB6_DaysFromRetiredKeysAreNotConfirmed(t *testing.T) {
@@ -19,7 +19,7 @@ func TestB6_DaysFromRetiredKeysAreNotConfirmed(t *testing.T) {
 	}
 	for bundle, want := range map[*trust.Bundle]bool{n.Trust(): false, n.RetiredTrust(): true, overrun: true} {
 		notice := ""
-		err := Read(t.Context(), &blockstest.Replica{Network: n.Network},
+		err := Read(t.Context(), periodtest.New(n.Network),
 			Options{Trust: bundle, Unconfirmed: func(s string) { notice = s }}, func(*Day) error { return nil })
 		if err != nil || (notice != "") != want {
 			t.Errorf("notice %q, want one: %t; error %v", notice, want, err)
@@ -30,7 +30,7 @@ func TestB6_DaysFromRetiredKeysAreNotConfirmed(t *testing.T) {
 			ctx, stop := context.WithCancel(t.Context())
 			days, failed := 0, false
 			o := Options{Trust: bundle, Every: every, Failed: func(error) { failed = true; stop() }}
-			err := Read(ctx, &blockstest.Replica{Network: n.Network}, o, func(d *Day) error {
+			err := Read(ctx, periodtest.New(n.Network), o, func(d *Day) error {
 				if days++; d.Summary.Provisional && every > 0 {
 					stop()
 				}

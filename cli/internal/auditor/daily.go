@@ -15,11 +15,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/audit/daily"
+	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/indexer"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/core/trust"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	ledgerblocks "github.com/lacre-metrology/lacre/internal/reading/blocks"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
@@ -77,13 +77,17 @@ are in UTC. With --zone, --from and --until select every UTC day that overlaps
 the local period.
 
 Every block must be certified. The signatures of meters and endorsers are not
-verified again; use "lacre audit" for that. If the keys in force do not confirm
-the blocks, as in an old copy of the ledger, no day is written from them, and
-the exit code is 2.
+verified again; use "lacre audit" for that. The ledger must contain the blocks
+that closed the days in DIR. If a recovery has dropped one, the command stops,
+even with --follow, and changes nothing: write to a new directory.
 
 --ledger is the HOST:PORT of a running replica, or the data directory of a
 stopped replica or a copy of it. If only observers may read measurements, give
-your key with --as.`,
+your key with --as.
+
+Exit code: 0 if the days were written; 1 if a closed day in DIR differs from
+the ledger, or its block was dropped; 2 if the ledger ends before a closed day
+in DIR, or the keys in force do not confirm it, as in an old copy.`,
 		Example: `  lacre daily write statistics
   lacre daily write statistics --follow --every 5m
   lacre daily write statistics --from 2026-01-01 --until 2026-02-01 --ledger copy/data --trust trust`,
@@ -142,7 +146,7 @@ func runDailyWrite(ctx context.Context, a *base.App, r *dailyRun, dir string) (e
 	defer func() { err = errors.Join(err, d.Close()) }()
 	next, kept, err := d.Next()
 	if err != nil {
-		return err
+		return dailyWriteExit(ctx, err)
 	}
 	o.Kept = kept
 	if o.From.IsZero() {
@@ -172,14 +176,19 @@ func runDailyWrite(ctx context.Context, a *base.App, r *dailyRun, dir string) (e
 		})
 	})
 	bar.Stop()
-	if other := (*indexer.OtherFileError)(nil); errors.As(err, &other) {
-		return &base.ExitError{Code: base.ExitRefuted, Err: err}
-	}
-	if errors.Is(err, trust.ErrReplaced) || errors.Is(err, ledgerblocks.ErrUntrusted) {
-		return base.Undecided(ctx, remedy.With(err, `run "lacre trust update", and read a replica that is up to date`))
-	}
 	if err == nil && !a.JSON && !r.follow {
 		a.Say("%s and %d that can still change were written to %s", plural.Count(days, "closed day"), provisional, dir)
+	}
+	return dailyWriteExit(ctx, err)
+}
+
+// dailyWriteExit adds the exit code to an error of "daily write".
+func dailyWriteExit(ctx context.Context, err error) error {
+	if _, differs := errors.AsType[*indexer.OtherFileError](err); differs {
+		return &base.ExitError{Code: base.ExitRefuted, Err: err}
+	}
+	if errors.Is(err, history.ErrUndecided) || errors.Is(err, ledgerblocks.ErrUntrusted) {
+		return base.Undecided(ctx, remedy.With(err, `run "lacre trust update", and read a replica that is up to date`))
 	}
 	return err
 }
