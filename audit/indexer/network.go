@@ -20,10 +20,7 @@ import (
 
 // source is the ledger that Read follows. It outlasts a recovery.
 type source struct {
-	network *view.Network
-	replica view.Replica
-	need    view.Need
-
+	newest    func(context.Context) (*view.View, error)
 	today     *view.View // nil before the first call of open
 	published publication
 }
@@ -35,17 +32,21 @@ func newSource(client ledgerv1.LedgerServiceClient, o Options, published publica
 	if o.Unconfirmed != nil {
 		need = view.Audit()
 	}
-	return &source{
-		network:   view.New(view.Config{Trust: o.Trust}),
-		replica:   view.Replica{Name: "the replica", Client: client},
-		need:      need,
-		published: published,
+
+	s := &source{published: published}
+	if opened, ok := client.(*view.View); ok { // it knows the other replicas, and its head would be a fixed floor
+		s.newest = func(ctx context.Context) (*view.View, error) { return opened.Reopen(ctx, need) }
+		return s
 	}
+	network := view.New(view.Config{Trust: o.Trust})
+	replica := view.Replica{Name: "the replica", Client: client}
+	s.newest = func(ctx context.Context) (*view.View, error) { return network.Open(ctx, need, replica) }
+	return s
 }
 
 // open moves to the newest view of the ledger. It fails unless that view has every published day.
 func (s *source) open(ctx context.Context) error {
-	v, err := s.network.Open(ctx, s.need, s.replica)
+	v, err := s.newest(ctx)
 	if reason.Of(err) == reason.UnsupportedVersion {
 		return &refusedError{err}
 	}
@@ -67,17 +68,16 @@ func (s *source) checkPublished(ctx context.Context, v *view.View) error {
 	if v.Ledger == nil || len(s.published.days) == 0 {
 		return nil // without a ledger, confirm fails
 	}
-	if known := s.network.Configurations(); known != nil && s.published.network != "" {
-		if served := known.NetworkID.String(); served != s.published.network {
-			return &refusedError{fmt.Errorf("the directory has the days of network %s, but the ledger belongs to "+
-				"network %s: give another directory", s.published.network, served)}
-		}
-	}
 	if s.today != nil && s.today.Ledger != nil {
 		// The previous view had every day, so one proof usually suffices.
 		if continues, err := contains(ctx, v.Ledger, s.today.Ledger.Head); err == nil && continues {
 			return nil
 		}
+	}
+
+	if origin := v.Trust.Origin(); s.published.origin != "" && s.published.origin != origin {
+		return &refusedError{fmt.Errorf("the directory has the days of network %s, but the ledger belongs to "+
+			"network %s: give another directory", s.published.origin, origin)}
 	}
 
 	// An earlier release went on writing after a recovery, so the newest day does not vouch for the others.

@@ -28,13 +28,13 @@ type publishedDay struct {
 
 // publication is what Read must know about the days that its caller has stored.
 type publication struct {
-	network string // empty if unknown
-	days    []publishedDay
+	origin string // the log's origin; empty if unknown
+	days   []publishedDay
 }
 
 // publication reads the checkpoint of each closed day. It skips a day whose summary was deleted.
 func (d *Directory) publication() (publication, error) {
-	p := publication{network: d.index.Network}
+	p := publication{origin: d.index.Origin}
 	for _, span := range d.index.Spans {
 		for day := span.First; day != "" && day <= span.Last; day = dayAfter(day) {
 			closedBy, err := d.closingBlock(day)
@@ -100,7 +100,7 @@ const publicationMagic = "lacre/indexer-directory/v1\n"
 // encode returns the value of Options.Kept for p and a Day.Kept.
 func (p publication) encode(resumeState []byte) []byte {
 	w := kept.NewWriter(publicationMagic)
-	w.Field([]byte(p.network))
+	w.Field([]byte(p.origin))
 	w.Number(uint64(len(p.days)))
 	for _, d := range p.days {
 		w.Field([]byte(d.day))
@@ -119,7 +119,7 @@ func decodePublication(encoded []byte) (p publication, resumeState []byte, err e
 	if err != nil {
 		return p, encoded, nil //nolint:nilerr // resume judges such a value.
 	}
-	p.network = string(k.Field())
+	p.origin = string(k.Field())
 	for range k.Count(5) { // each of the five fields takes at least a byte
 		d := publishedDay{day: string(k.Field())}
 		d.closedBy.Height = k.Number()

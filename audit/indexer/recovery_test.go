@@ -243,3 +243,25 @@ func TestC8_AFollowerRewritesDroppedProvisionalDays(t *testing.T) {
 		}
 	}
 }
+
+// The replica that the follower reads misses the recovery, and keeps the longer ledger.
+func TestC8_AFollowerLearnsOfARecoveryFromAnotherReplica(t *testing.T) {
+	f := newFork(t)
+	other := f.original.Backup(t)
+	opened, err := view.New(view.Config{Trust: f.pinned}).Open(t.Context(), view.History(),
+		view.Replica{Name: "cut off", Client: serve(t, f.original)}, view.Replica{Name: "sound", Client: serve(t, other)})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	recovered := f.recovered(t, 2)
+	o := Options{Trust: f.pinned, Every: time.Millisecond}
+	o.Failed = func(err error) { t.Fatalf("it would retry: %v", err) }
+	hasRecovered := false
+	wantDropped(t, update(t.Context(), t.TempDir(), opened, o, func(d *Day) {
+		if d.Summary.Provisional && !hasRecovered {
+			other.Become(t, recovered)
+			hasRecovered = true
+		}
+	}))
+}

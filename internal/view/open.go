@@ -33,6 +33,7 @@ func (n *Network) Open(ctx context.Context, need Need, replicas ...Replica) (*Vi
 		return nil, cmp.Or(ctx.Err(), err)
 	}
 	n.raiseFloor(v)
+	v.replicas = replicas
 	v.connect(n.currentOrder(), replicas)
 	return v, nil
 }

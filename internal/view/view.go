@@ -29,8 +29,16 @@ type View struct {
 	// Replaced reports that only replaced keys certify the head (rule B6). See [Need.OrReplaced].
 	Replaced bool
 
-	network *Network
-	replica Replica // the replica that proved the head
+	network  *Network
+	replica  Replica   // the replica that proved the head
+	replicas []Replica // all that Open could choose from
+}
+
+// Reopen returns the newest view of the same network, from any of its replicas. A reader that runs for long must reopen
+// its view, because the replica may be cut off, and a recovery may drop the head.
+func (v *View) Reopen(ctx context.Context, need Need) (*View, error) {
+	v.network.forgetSurvey() // heights alone would pass over a replica whose ledger a recovery has shortened
+	return v.network.Open(ctx, need, v.replicas...)
 }
 
 // Name returns the name of the replica that was chosen.
