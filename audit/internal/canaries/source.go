@@ -46,17 +46,22 @@ type proof struct {
 
 func (p *proof) size() uint64 { return p.register.Head().Size }
 
-// SourceOf returns client if it is a Source, and otherwise a new Source that calls it. If client has the method
-// ReplayCache, that names the directory in which a replay is saved, as history.Replica.Cache does.
+// SourceOf returns client if it is a Source, and otherwise a new Source that calls it. If client is a view of the
+// ledger, the Source saves its replays in the view's cache.
 func SourceOf(client ledgerv1.LedgerServiceClient) *Source {
 	if s, ok := client.(*Source); ok {
 		return s
 	}
 	s := &Source{LedgerServiceClient: client, shared: new(shared)}
-	if c, ok := client.(interface{ ReplayCache() string }); ok {
-		s.shared.cache = c.ReplayCache()
+	if view, ok := client.(interface{ Statements() history.Replica }); ok {
+		s.shared.cache = view.Statements().Cache
 	}
 	return s
+}
+
+// Statements returns a reader of the statements that uses the same cache.
+func (s *Source) Statements() history.Replica {
+	return history.Replica{Client: s.LedgerServiceClient, Cache: s.shared.cache}
 }
 
 // With returns a Source that shares the proof of s, but calls another client of the same ledger.
@@ -129,8 +134,7 @@ func (s *Source) newest(ctx context.Context, trusted *trust.Bundle) (*proof, err
 
 // prove is like newest, but the caller must hold the lock.
 func (s *Source) prove(ctx context.Context, trusted *trust.Bundle) (*proof, error) {
-	replica := history.Replica{Client: s.LedgerServiceClient, Cache: s.shared.cache}
-	statements, register, err := replica.Canaries(ctx, trusted)
+	statements, register, err := s.Statements().Canaries(ctx, trusted)
 	if err != nil {
 		return nil, err
 	}
