@@ -36,12 +36,15 @@ func TestABillAndItsFileNameAHiddenTestOnlyWhereItCanBe(t *testing.T) {
 	check(8, 12, false)
 }
 
-func TestABillNamesAListOfTestsThatCannotBeVerified(t *testing.T) {
+func TestABillReplaysTheTestsOfALedgerWithoutARegister(t *testing.T) {
 	l := newLedger(t, 4)
 	l.sendAll(steady(0, 4))
-	bill := must(l.reader().Read(t.Context(), []string{"home"}, slots(0, 4)))
-	if !bill.Complete || !assumesNoTest(bill) {
-		t.Errorf("want a complete bill with the assumption:\n%s", bill)
+	l.deliverCanary(l.signAtEnd(steady(4, 8)))
+	for until, want := range map[int]bool{4: false, 8: true} {
+		bill := must(l.reader().Read(t.Context(), []string{"home"}, slots(0, until)))
+		if !bill.Complete || assumesNoTest(bill) != want {
+			t.Errorf("until slot %d, want a complete bill, and the assumption: %v\n%s", until, want, bill)
+		}
 	}
 }
 

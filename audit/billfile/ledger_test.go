@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -256,7 +257,10 @@ func (r *replica) ListMeasuredValues(ctx context.Context, request *ledgerv1.List
 func (r *replica) GetReceipt(_ context.Context, request *ledgerv1.GetReceiptRequest,
 	_ ...grpc.CallOption) (*ledgerv1.GetReceiptResponse, error) {
 	wanted := request.GetMeasurement()
-	index, _, err := state.IndexOf(r.ledger.Store, wanted.GetMeterId(), wanted.GetCounter())
+	index, found, err := state.IndexOf(r.ledger.Store, wanted.GetMeterId(), wanted.GetCounter())
+	if !found {
+		return nil, reason.New(reason.NotFound, "no such counter")
+	}
 	return &ledgerv1.GetReceiptResponse{Receipt: r.receipt(index)}, err
 }
 

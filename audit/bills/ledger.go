@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/internal/billing"
 	"github.com/lacre-metrology/lacre/audit/internal/canaries"
 	"github.com/lacre-metrology/lacre/audit/internal/tariff"
+	"github.com/lacre-metrology/lacre/audit/internal/withheld"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/trust"
@@ -95,8 +96,9 @@ func (l *Ledger) readTests(ctx context.Context) (err error) {
 }
 
 // Read returns one bill for meters that replaced one another, in any order. It verifies the receipt of every
-// measurement, and can return the errors of measurements.Reader.Rows. It reads no blocks, so it relies on the replica
-// for the counters that follow those of the period; All and ExamineLater do not.
+// measurement, and can return the errors of measurements.Reader.Rows. For a meter of intervals or sessions, it also
+// searches the blocks for the counters that the replica did not supply, and fails if it finds one. If only observers
+// may read the blocks, the bill names an assumption instead.
 func (l Ledger) Read(ctx context.Context, meters []string, o billing.Options) (*billing.Bill, error) {
 	if len(meters) == 0 {
 		return nil, errors.New("a bill needs a meter")
@@ -119,13 +121,38 @@ func (l Ledger) Read(ctx context.Context, meters []string, o billing.Options) (*
 				return nil, fmt.Errorf("meter %s: %w", id, err)
 			}
 		}
-		sources[i] = source
+		reader := measurements.New(l.Client, measurements.Options{Trust: l.Trust, Meter: id})
+		search := &withheld.Search{Client: l.Client, Trust: l.Trust, Meter: id, FromUnixNano: o.FromUnixNano,
+			Heartbeat: reader.NewestHeartbeat}
+		sources[i] = search.Guard(ctx, source)
+	}
+	if anyMeasurement {
+		if err := confirmEmpty(sources); err != nil {
+			return nil, err
+		}
 	}
 	b, err := billing.Read(o, sources...)
 	if !anyMeasurement && errors.Is(err, billing.ErrNothing) {
 		return nil, &measurements.NoneError{Meter: meters[0]}
 	}
 	return b, err
+}
+
+// confirmEmpty reads the rows of the sources without a first row, which the billing engine skips. That makes their
+// guards search for withheld samples.
+func confirmEmpty(sources []billing.Source) error {
+	for _, source := range sources {
+		if source.First != nil {
+			continue
+		}
+		for _, err := range source.Rows(0) {
+			if err == nil {
+				err = errors.New("its first measurement arrived while the bill was read; run the command again")
+			}
+			return fmt.Errorf("meter %s: %w", source.ID, err)
+		}
+	}
+	return nil
 }
 
 // openSource returns the source of a meter's measurements, and fetches the first of them.

@@ -11,6 +11,7 @@ import (
 	_ "github.com/lacre-metrology/lacre/algorithms/all" // importers rely on the whole registry of instruments
 	"github.com/lacre-metrology/lacre/audit/internal/billing"
 	"github.com/lacre-metrology/lacre/audit/internal/canaries"
+	"github.com/lacre-metrology/lacre/audit/internal/withheld"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -219,9 +220,15 @@ func (r *billReader) convert(ctx context.Context, row *Row) (billing.Row, error)
 }
 
 func (r *billReader) bill(ctx context.Context, o billing.Options) (*Bill, error) {
-	closed, err := billing.Read(o, billing.Source{ID: r.options.Meter,
+	source := billing.Source{ID: r.options.Meter,
 		First: &billing.Row{Measurement: r.first.Measurement, Reading: &r.first.Reading},
-		Rows:  func(int64) iter.Seq2[billing.Row, error] { return r.rows(ctx, o.FromUnixNano) }})
+		Rows:  func(int64) iter.Seq2[billing.Row, error] { return r.rows(ctx, o.FromUnixNano) }}
+	if signsLater(r.first.Measurement.Claim.Algorithm) {
+		search := &withheld.Search{Client: r.client, Trust: r.options.Trust, Meter: r.options.Meter,
+			FromUnixNano: o.FromUnixNano, Heartbeat: New(r.client, r.options).NewestHeartbeat}
+		source = search.Guard(ctx, source)
+	}
+	closed, err := billing.Read(o, source)
 	if errors.Is(err, billing.ErrNothing) && closed.Station != nil {
 		return nil, outside(closed)
 	}

@@ -21,6 +21,9 @@ const (
 	NextWindowOnTime AssumptionID = "nextWindowOnTime"
 )
 
+// NoHiddenSample is the assumption that the replica listed every sample of a meter of intervals or sessions.
+const NoHiddenSample AssumptionID = "noHiddenSample"
+
 // An Assumption is something that the amounts of a bill depend on, and that the signed data can neither prove nor
 // refute. It leaves the bill complete, so every output must show it beside that verdict.
 type Assumption struct {
@@ -85,6 +88,14 @@ func (b *billBuilder) assume(id AssumptionID, m *billedMeter, from, until int64,
 		Until: utc(until),
 		Text:  fmt.Sprintf(format, args...),
 	})
+}
+
+// assumeNoHiddenSample names NoHiddenSample if the replica could have hidden a sample of m (stage 6).
+func (b *billBuilder) assumeNoHiddenSample(m *billedMeter) {
+	if m.mayLackRows {
+		b.assume(NoHiddenSample, m, b.from, b.until, "meter %s signed nothing else for this period that the replica "+
+			"hides; only an observer of this network can check that", m.id)
+	}
 }
 
 // orderAssumptions limits the times of the assumptions to the period, and sorts them (stage 8).

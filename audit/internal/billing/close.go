@@ -64,6 +64,7 @@ func closeBill(o *Options, fields []approval.Field, meters []*billedMeter) (*Bil
 			return nil, err
 		}
 		b.assumeNoHiddenTest(m)
+		b.assumeNoHiddenSample(m)
 	}
 	b.setTotal()
 	if err := b.divideIntoTariffs(); err != nil {
@@ -108,6 +109,7 @@ type billedMeter struct {
 	deliveries  *deliveryLog    // nil without Options.Deliveries
 	statements  meterStatements // empty unless Read has read an interval meter
 	ownReadings bool            // a table starts with readings that cannot have been carried over from an earlier one
+	mayLackRows bool            // see Source.MayLackRows
 
 	possibleSignals possibleSignals // the samples that a reveal may still show to be test signals
 

@@ -34,6 +34,8 @@ type Source struct {
 	// Rows yields the measurements that were captured at or after a time, in counter order. An interval or a
 	// session can be signed at any later time, so there is no upper bound.
 	Rows func(fromUnixNano int64) iter.Seq2[Row, error]
+	// MayLackRows, if set, reports whether the replica could have hidden a row. It is called after Rows.
+	MayLackRows func() bool
 
 	// Only a bill of deliveries needs the following fields.
 	Heartbeat         *heartbeat.Heartbeat // the newest verified heartbeat; nil if there is none
@@ -94,6 +96,7 @@ func readMeters(o *Options, sources []Source, cols *columns, fullRead bool) ([]*
 		if err := reader.read(source); err != nil {
 			return nil, fmt.Errorf("meter %s: %w", source.ID, err)
 		}
+		m.mayLackRows = source.MayLackRows != nil && source.MayLackRows()
 		meters[i] = m
 	}
 	return meters, nil

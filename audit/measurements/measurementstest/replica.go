@@ -60,7 +60,7 @@ func Mass() receipttest.Algorithm {
 
 // Replica serves a ledger. Tests can make it misbehave.
 type Replica struct {
-	ledgerv1.LedgerServiceClient // nil; other methods are not called
+	ledgerv1.LedgerServiceClient // may be nil; serves the blocks and checkpoints
 
 	N       *receipttest.Network
 	Missing []*ledgerv1.CounterRange                                    // counters to withhold
@@ -190,10 +190,30 @@ func (r *Replica) GetRecord(_ context.Context, request *ledgerv1.GetRecordReques
 		Certificate: r.N.Newest().Text()}, nil
 }
 
+// GetCheckpoint implements ledgerv1.LedgerServiceClient.
+func (r *Replica) GetCheckpoint(ctx context.Context, request *ledgerv1.GetCheckpointRequest,
+	_ ...grpc.CallOption) (*ledgerv1.GetCheckpointResponse, error) {
+	return r.blockServer().GetCheckpoint(ctx, request)
+}
+
+// GetConsistencyProof implements ledgerv1.LedgerServiceClient.
+func (r *Replica) GetConsistencyProof(ctx context.Context, request *ledgerv1.GetConsistencyProofRequest,
+	_ ...grpc.CallOption) (*ledgerv1.GetConsistencyProofResponse, error) {
+	return r.blockServer().GetConsistencyProof(ctx, request)
+}
+
 // StreamBlocks implements ledgerv1.LedgerServiceClient.
 func (r *Replica) StreamBlocks(ctx context.Context, request *ledgerv1.StreamBlocksRequest,
 	_ ...grpc.CallOption) (grpc.ServerStreamingClient[ledgerv1.StreamBlocksResponse], error) {
-	return (&blockstest.Replica{Network: r.N.Network}).StreamBlocks(ctx, request)
+	return r.blockServer().StreamBlocks(ctx, request)
+}
+
+// blockServer returns the embedded client, or an honest server of the blocks if that is nil.
+func (r *Replica) blockServer() ledgerv1.LedgerServiceClient {
+	if r.LedgerServiceClient != nil {
+		return r.LedgerServiceClient
+	}
+	return &blockstest.Replica{Network: r.N.Network}
 }
 
 // errEarlierBuild is the answer of a replica that predates proofs of the register.
