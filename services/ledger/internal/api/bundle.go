@@ -130,22 +130,30 @@ func (g *bundleBuilder) prove(index uint64) (*recordv1.ProvenRecord, error) {
 }
 
 // endorsementSet returns the index of the endorsement set, which precedes its measurements in the same block (rule
-// S5).
+// S5). They usually follow it in the order of their claims, so the search begins where that order puts the set. Each
+// earlier claim that was refused moves the set one record closer.
 func (g *bundleBuilder) endorsementSet() (uint64, error) {
-	for i := g.index; i > 0; i-- {
-		leaf, err := g.server.Store.Record(i - 1)
+	block, err := epoch.BlockOf(g.server.Store, g.index)
+	if err != nil {
+		return 0, err
+	}
+	farthest := g.index - block.FirstIndex
+	likely := min(farthest, uint64(g.measurement.Message.GetClaimIndex())+1)
+	for tried := range farthest {
+		distance := tried + 1
+		if tried < likely {
+			distance = likely - tried
+		}
+		leaf, err := g.server.Store.Record(g.index - distance)
 		if err != nil {
 			return 0, err
 		}
 		if record.Kind(leaf) == record.KindEndorsementSet && record.Digest(leaf) == g.measurement.EndorsementSet {
-			return i - 1, nil
-		}
-		if g.index-i > record.MaxClaims {
-			break
+			return g.index - distance, nil
 		}
 	}
-	return 0, fmt.Errorf("endorsement set %s is not among the %d records before its measurement",
-		g.measurement.EndorsementSet, record.MaxClaims)
+	return 0, fmt.Errorf("endorsement set %s does not precede its measurement in block %d",
+		g.measurement.EndorsementSet, block.Height)
 }
 
 // config returns the index of the configuration's record, which is the first leaf of the first block under that
