@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"iter"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -121,6 +120,9 @@ func (r *Reader) Have(p measurements.Place) error {
 // ahead is the number of parts that are read concurrently, to hide network latency.
 const ahead = 8
 
+// rowsAhead is the number of rows that each of these parts can have ready.
+const rowsAhead = 64
+
 // found is one result of reading a part: a row, a fatal error or, last, the completeness result.
 type found struct {
 	unconfirmed string
@@ -139,11 +141,19 @@ func (r *Reader) Rows(ctx context.Context) iter.Seq2[*measurements.Row, error] {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		streams := make([]chan found, len(r.scope.Parts))
+		scanner := &scanner{scope: r.scope, client: r.client, trust: r.Trust, minTreeSize: r.Start.TreeSize}
 		begin := func(i int) {
-			if i < len(streams) {
-				streams[i] = make(chan found, 1000)
-				reading.Go(func() { r.read(ctx, i, streams[i]) })
+			if i >= len(streams) {
+				return
 			}
+			stream := make(chan found, rowsAhead)
+			streams[i] = stream
+			client, err := scanner.clientOf(ctx, r.scope.Parts[i].Meter)
+			if err != nil {
+				stream <- found{err: err}
+				return
+			}
+			reading.Go(func() { r.read(ctx, client, i, stream) })
 		}
 		for i := range ahead {
 			begin(i)
@@ -152,6 +162,7 @@ func (r *Reader) Rows(ctx context.Context) iter.Seq2[*measurements.Row, error] {
 			if !r.part(i, streams[i], yield) {
 				return
 			}
+			streams[i] = nil // frees its buffer
 			if r.Progress != nil && len(r.scope.Parts) > 1 {
 				r.Progress(i+1, len(r.scope.Parts))
 			}
@@ -162,7 +173,7 @@ func (r *Reader) Rows(ctx context.Context) iter.Seq2[*measurements.Row, error] {
 }
 
 // read sends the results of part i to the given channel.
-func (r *Reader) read(ctx context.Context, i int, out chan<- found) {
+func (r *Reader) read(ctx context.Context, client ledgerv1.LedgerServiceClient, i int, out chan<- found) {
 	defer close(out)
 	send := func(f found) bool {
 		select {
@@ -180,7 +191,7 @@ func (r *Reader) read(ctx context.Context, i int, out chan<- found) {
 	}
 	var unconfirmed string
 	o.Unconfirmed = func(notice string) { unconfirmed = notice }
-	reader := measurements.New(r.client, o)
+	reader := measurements.New(client, o)
 	for row, err := range reader.Rows(ctx) {
 		if !send(found{row: row, err: err}) {
 			return
@@ -240,7 +251,7 @@ func (r *Reader) owner(meter string) string {
 	if owner := r.Owners[meter]; owner != "" {
 		return owner
 	}
-	if !slices.Contains(r.Total.Unowned, meter) {
+	if n := len(r.Total.Unowned); n == 0 || r.Total.Unowned[n-1] != meter { // a meter's parts are adjacent
 		r.Total.Unowned = append(r.Total.Unowned, meter)
 	}
 	return account.Unlisted

@@ -11,6 +11,7 @@
 //     intervals or sessions is therefore read up to its newest counter.
 //   - A list is reported as complete only if no meter's counters have a gap and the measurements just before and
 //     after the period were seen. Gaps are listed.
+//   - A scan of the blocks, which serves many meters, gives the same rows and gaps as their receipts do.
 //
 // Known limitation: a replica can hide each meter's newest measurements by serving an older ledger. The result
 // includes the height and time of the newest block.
@@ -61,6 +62,8 @@ type Scope struct {
 	AsOf            string           // its time, RFC 3339
 
 	modules     map[digest.Digest]*approval.Approval // first approval of each module
+	onModules   []receipt.Stated                     // all statements on modules
+	registered  int                                  // the number of meters that the register has
 	unconfirmed string                               // as in history.Register
 }
 
@@ -112,13 +115,15 @@ func Read(ctx context.Context, replica history.Replica, bundle *trust.Bundle, q 
 // history.ErrUndecided if the register is unconfirmed.
 func Find(register *history.Register, q Question) (*Scope, error) {
 	s := &Scope{CertifiedHeight: register.CertifiedHeight, modules: map[digest.Digest]*approval.Approval{},
-		AsOf: notation.Moment(register.BlockTimeUnixNano), unconfirmed: register.Unconfirmed}
+		AsOf: notation.Moment(register.BlockTimeUnixNano), unconfirmed: register.Unconfirmed,
+		registered: len(register.Meters)}
 	for module, stated := range register.Modules {
 		terms, err := approval.ParseAccepted(stated[0].Envelope.Payload)
 		if err != nil {
 			return nil, fmt.Errorf("approval of module %s: %w", module.Short(), err)
 		}
 		s.modules[module] = terms
+		s.onModules = append(s.onModules, stated...)
 	}
 	timelines := make(map[string]*timeline, len(register.Meters))
 	ids := slices.Sorted(maps.Keys(register.Meters))

@@ -103,7 +103,7 @@ func (r *Reader) after(ctx context.Context, last uint64,
 		}
 		return "", false, nil
 	}
-	meter, err := r.client.GetMeter(ctx, &ledgerv1.GetMeterRequest{MeterId: r.options.Meter})
+	meter, err := r.meter(ctx)
 	if err != nil {
 		return "", false, err
 	}
@@ -127,9 +127,8 @@ func (r *Reader) after(ctx context.Context, last uint64,
 	return "", false, nil
 }
 
-// receipt returns the verified receipt of a counter, or nil if the replica has
-// none.
-func (r *Reader) receipt(ctx context.Context, counter uint64) (*receipt.Receipt, error) {
+// fetchReceipt returns the verified receipt of a counter, or nil if the replica has none.
+func (r *Reader) fetchReceipt(ctx context.Context, counter uint64) (*receipt.Receipt, error) {
 	response, err := r.client.GetReceipt(ctx, &ledgerv1.GetReceiptRequest{
 		Measurement: &ledgerv1.MeasurementKey{MeterId: r.options.Meter, Counter: counter}})
 	if reason.Of(err) == reason.NotFound {
@@ -160,6 +159,9 @@ func (r *Reader) NewestHeartbeat(ctx context.Context) (*heartbeat.Heartbeat, err
 // heartbeat fetches and verifies the newest heartbeat that the replica lists for the
 // meter. It returns nil if there is none.
 func (r *Reader) heartbeat(ctx context.Context, meter *ledgerv1.GetMeterResponse) (*heartbeat.Heartbeat, error) {
+	if newest := r.scannedNewest(); newest != nil {
+		return newest.Heartbeat, nil
+	}
 	if meter.GetHeartbeatIndex() == 0 {
 		return nil, nil
 	}

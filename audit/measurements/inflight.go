@@ -87,7 +87,7 @@ func (r *Reader) pending(ctx context.Context, counter uint64) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	m, err := r.receipt(ctx, counter)
+	m, err := r.fetchReceipt(ctx, counter)
 	if m != nil || err != nil {
 		return err == nil && m.Proof.Index >= r.options.Start.TreeSize, err
 	}

@@ -33,6 +33,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/lacre-metrology/lacre/audit/internal/canaries"
+	"github.com/lacre-metrology/lacre/audit/internal/scanned"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/sample"
@@ -118,6 +119,7 @@ const pageSize = 500
 // use.
 type Reader struct {
 	client   ledgerv1.LedgerServiceClient
+	scanned  *scanned.Meter // nil unless client has the results of a scan
 	tests    *canaries.Source
 	options  Options
 	verifier receipt.Verifier
@@ -128,7 +130,8 @@ type Reader struct {
 
 // New returns a Reader.
 func New(client ledgerv1.LedgerServiceClient, o Options) *Reader {
-	return &Reader{client: client, tests: canaries.SourceOf(client), options: o,
+	found, _ := client.(*scanned.Meter)
+	return &Reader{client: client, scanned: found, tests: canaries.SourceOf(client), options: o,
 		have: slices.Clone(o.Have), read: slices.Clone(o.Have),
 		verifier: receipt.Verifier{Trust: o.Trust,
 			TrustMayBeOld: true, Certificates: new(tlog.Certificates), Brief: true}}
@@ -147,7 +150,7 @@ func (r *Reader) Extend(bundle *trust.Bundle) {
 func (r *Reader) Rows(ctx context.Context) iter.Seq2[*Row, error] {
 	return func(yield func(*Row, error) bool) {
 		figures := r.newInterpreter() // there may be new statements since the last call
-		meter, err := r.client.GetMeter(ctx, &ledgerv1.GetMeterRequest{MeterId: r.options.Meter})
+		meter, err := r.meter(ctx)
 		if err != nil {
 			yield(nil, err)
 			return
@@ -169,6 +172,9 @@ func (r *Reader) Rows(ctx context.Context) iter.Seq2[*Row, error] {
 // must stop.
 func (r *Reader) span(ctx context.Context, wanted Span, newest uint64, figures *interpreter,
 	yield func(*Row, error) bool) bool {
+	if r.scanned != nil {
+		return r.scannedSpan(wanted, newest, yield)
+	}
 	request := &ledgerv1.ListMeasuredValuesRequest{MeterId: r.options.Meter,
 		FromCounter: wanted.First, UntilCounter: wanted.Last,
 		FromCapturedAtUnixNano: r.options.FromUnixNano, UntilCapturedAtUnixNano: r.options.UntilUnixNano,
@@ -189,11 +195,8 @@ func (r *Reader) span(ctx context.Context, wanted Span, newest uint64, figures *
 				yield(nil, err)
 				return false
 			}
-			r.have, r.read = r.have.With(Span{row.Counter, row.Counter}), r.read.With(Span{row.Counter, row.Counter})
+			r.advance(row.Counter, newest)
 			wanted.First = row.Counter + 1
-			if r.options.Progress != nil {
-				r.options.Progress(row.Counter, newest)
-			}
 			if !yield(row, nil) {
 				return false
 			}
@@ -203,6 +206,21 @@ func (r *Reader) span(ctx context.Context, wanted Span, newest uint64, figures *
 			return true
 		}
 	}
+}
+
+// advance records that a counter was read, and reports the progress.
+func (r *Reader) advance(counter, newest uint64) {
+	r.have = r.have.With(Span{counter, counter})
+	r.read = r.read.With(Span{counter, counter})
+	if r.options.Progress != nil {
+		r.options.Progress(counter, newest)
+	}
+}
+
+// inPeriod reports whether a capture time is in the requested period.
+func (r *Reader) inPeriod(capturedAtUnixNano int64) bool {
+	afterEnd := r.options.UntilUnixNano != 0 && capturedAtUnixNano >= r.options.UntilUnixNano
+	return capturedAtUnixNano >= r.options.FromUnixNano && !afterEnd
 }
 
 // row verifies a listed measurement and converts it to a Row.
@@ -219,7 +237,7 @@ func (r *Reader) row(ctx context.Context, listed *ledgerv1.MeasuredValues, wante
 	switch {
 	case counter < wanted.First || counter > wanted.Last:
 		return refuted("the replica was asked for counters %d to %d", wanted.First, wanted.Last)
-	case captured < r.options.FromUnixNano, r.options.UntilUnixNano != 0 && captured >= r.options.UntilUnixNano:
+	case !r.inPeriod(captured):
 		return refuted("it was captured %s, outside the requested period", notation.Moment(captured))
 	}
 	reading, err := figures.read(ctx, certified.Measurement, certified.Proof.Index,
@@ -232,13 +250,21 @@ func (r *Reader) row(ctx context.Context, listed *ledgerv1.MeasuredValues, wante
 	if err != nil {
 		return nil, err
 	}
+	certifiedAt := certified.Proof.Certificate.MedianTimeUnixNano()
+	return r.newRow(certified.Measurement, certified.Proof.Index, certifiedAt, reading), nil
+}
+
+// newRow returns the row of the verified measurement at an index.
+func (r *Reader) newRow(m *receipt.Measurement, index uint64, certifiedAtUnixNano int64,
+	reading *receipt.Reading) *Row {
+	captured := m.Sample.CapturedAtUnixNano
 	return &Row{
-		Meter: r.options.Meter, Counter: counter, Record: certified.Proof.Index, CapturedAt: notation.Moment(captured),
-		CertifiedAt: notation.Moment(certified.Proof.Certificate.MedianTimeUnixNano()),
+		Meter: r.options.Meter, Counter: m.Sample.Counter, Record: index, CapturedAt: notation.Moment(captured),
+		CertifiedAt: notation.Moment(certifiedAtUnixNano),
 		Reading:     *reading, Development: tlog.Development(r.options.Trust.Origin()),
-		CapturedAtUnixNano: captured, EndsAtUnixNano: captured + durationNano(&certified.Sample.Header),
-		First: certified.Sample.Previous.IsZero(), Measurement: certified.Measurement,
-	}, nil
+		CapturedAtUnixNano: captured, EndsAtUnixNano: captured + durationNano(&m.Sample.Header),
+		First: m.Sample.Previous.IsZero(), Measurement: m,
+	}
 }
 
 // certified verifies a receipt and checks that it belongs to the meter.

@@ -83,27 +83,18 @@ func (w *Whole) open(why string) {
 // either side of it.
 func (r *Reader) empty(ctx context.Context, w *Whole) error {
 	if until := r.options.UntilUnixNano; until != 0 {
-		page, err := r.client.ListMeasuredValues(ctx, &ledgerv1.ListMeasuredValuesRequest{MeterId: r.options.Meter,
-			FromCapturedAtUnixNano: until, PageSize: 1, WithReceipts: true})
-		if err != nil {
+		next, err := r.firstFrom(ctx, until)
+		switch {
+		case err != nil:
 			return err
-		}
-		if list := page.GetMeasurements(); len(list) > 0 {
-			next, err := r.certified(list[0].GetCounter(), list[0].GetReceipt())
-			if err == nil {
-				err = r.settle(ctx, next.Sample.Counter, next.Proof.Certificate, r.options.Unconfirmed)
-			}
-			if err != nil {
-				return err
-			}
-			if next.Sample.CapturedAtUnixNano < until {
-				w.open(r.leftOut(next))
-				return nil
-			}
+		case next != nil && next.Sample.CapturedAtUnixNano < until:
+			w.open(r.leftOut(next))
+			return nil
+		case next != nil:
 			return r.opened(ctx, w, next.Sample.Counter)
 		}
 	}
-	meter, err := r.client.GetMeter(ctx, &ledgerv1.GetMeterRequest{MeterId: r.options.Meter})
+	meter, err := r.meter(ctx)
 	if err != nil {
 		return err
 	}
@@ -115,6 +106,24 @@ func (r *Reader) empty(ctx context.Context, w *Whole) error {
 		return err
 	}
 	return r.beforeSpan(ctx, w, meter.GetNewestCounter())
+}
+
+// firstFrom returns the verified measurement that the replica lists first from a capture time on, or nil.
+func (r *Reader) firstFrom(ctx context.Context, unixNano int64) (*receipt.Receipt, error) {
+	if r.scanned != nil {
+		return r.scannedFirstFrom(unixNano)
+	}
+	page, err := r.client.ListMeasuredValues(ctx, &ledgerv1.ListMeasuredValuesRequest{MeterId: r.options.Meter,
+		FromCapturedAtUnixNano: unixNano, PageSize: 1, WithReceipts: true})
+	if err != nil || len(page.GetMeasurements()) == 0 {
+		return nil, err
+	}
+	listed := page.GetMeasurements()[0]
+	next, err := r.certified(listed.GetCounter(), listed.GetReceipt())
+	if err != nil {
+		return nil, err
+	}
+	return next, r.settle(ctx, next.Sample.Counter, next.Proof.Certificate, r.options.Unconfirmed)
 }
 
 // beforeSpan looks for a measurement before an empty span. It searches backwards from the newest, skipping

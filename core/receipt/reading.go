@@ -248,7 +248,8 @@ func (r *Reader) open(bundle, registerProof []byte, m *Measurement) (*read, erro
 	}
 	lives := *c.Lives
 	lives.RecordedUnixNano, c.Lives = 0, &lives // that time applies to this measurement only
-	lives.Reveals = slices.Concat(lives.Reveals, r.Reveals)
+	// The first copy of a reveal counts, and the bundle's may lack its time.
+	lives.Reveals = slices.Concat(r.Reveals, lives.Reveals)
 	var err error
 	opened.objections, err = NewObjectionSet(m.Sample.MeterID, m.Claim.Algorithm, &lives)
 	return opened, err

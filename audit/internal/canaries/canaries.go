@@ -73,11 +73,16 @@ func (l *List) Register() (*follower.Snapshot, error) {
 	return l.proof.register, nil
 }
 
+// Covers reports whether the list is proven to have every reveal in the tree of the given size.
+func (l *List) Covers(size uint64) bool { return l.proof.current && l.proof.size() >= size }
+
 // Reveals returns the reveals that name a meter. The caller must not modify the list.
 func (l *List) Reveals(meter string) []receipt.Stated { return l.proof.reveals.Reveals(meter) }
 
 // Tested reports whether a reveal names a counter of a meter. The measurement with that counter may still be real.
-func (l *List) Tested(meter string, counter uint64) bool { return l.proof.reveals.Tested(meter, counter) }
+func (l *List) Tested(meter string, counter uint64) bool {
+	return l.proof.reveals.Tested(meter, counter)
+}
 
 // Risk returns the risk of the measurement at an index. It asks the replica again if that measurement is newer than
 // the list, because a test may have begun since.
