@@ -249,7 +249,8 @@ func TestC8_AFollowerLearnsOfARecoveryFromAnotherReplica(t *testing.T) {
 	f := newFork(t)
 	other := f.original.Backup(t)
 	opened, err := view.New(view.Config{Trust: f.pinned}).Open(t.Context(), view.History(),
-		view.Replica{Name: "cut off", Client: serve(t, f.original)}, view.Replica{Name: "sound", Client: serve(t, other)})
+		view.Replica{Name: "cut off", Client: serve(t, f.original)},
+		view.Replica{Name: "sound", Client: serve(t, other)})
 	if err != nil {
 		t.Fatal(err)
 	}
