@@ -75,6 +75,8 @@ type Register struct {
 	CertifiedHeight uint64  `json:"certified_height"`
 	Registered      int     `json:"registered"` // all meters, including those filtered out
 	Meters          []Meter `json:"meters"`     // by id
+	// KnownUntil is set by the caller if the ledger is not recent. It is the time of the newest certificate.
+	KnownUntil string `json:"known_until,omitempty"`
 }
 
 // pageSize is the largest page that a replica returns.
@@ -210,7 +212,11 @@ func (r *Register) Text() string {
 		rows.Row(m.Meter, standing, cell(m.Certificate), m.VerifiedUntil, cell(m.Seal), cell(m.place()), cell(module),
 			cmp.Or(m.LastMeasurement, "never"))
 	}
-	return fmt.Sprintf("%s%d of %d meters, as of %s\n", &rows, len(r.Meters), r.Registered, r.AsOf)
+	asOf := r.AsOf
+	if r.KnownUntil != "" {
+		asOf += ", by the ledger of " + r.KnownUntil
+	}
+	return fmt.Sprintf("%s%d of %d meters, as of %s\n", &rows, len(r.Meters), r.Registered, asOf)
 }
 
 // CSV formats the register for a spreadsheet. The columns are named like the JSON fields.

@@ -142,10 +142,23 @@ func (l Ledger) open(ctx context.Context, network *view.Network, replicas ...vie
 	if err != nil {
 		return nil, l.refusal(err)
 	}
-	if v.Old() {
+	if !v.Old() {
+		return v, nil
+	}
+	if report, ok := ctx.Value(oldViewKey{}).(func(time.Time)); ok {
+		report(v.AsOf())
+	} else {
 		l.run.sayAsOf(v)
 	}
 	return v, nil
+}
+
+type oldViewKey struct{}
+
+// ReportingOldViews returns a context in which report, instead of standard error, gets the time of each old view. The
+// office uses it to date a page.
+func ReportingOldViews(ctx context.Context, report func(asOf time.Time)) context.Context {
+	return context.WithValue(ctx, oldViewKey{}, report)
 }
 
 // refusal attaches the exit code and the remedy to an error of the view.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/screen"
+	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/state"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/text/table"
@@ -59,9 +59,10 @@ The list comes from one replica and is not verified. Use
 			}
 			capture := time.Unix(0, drafting.OrNow(at))
 			var list *register.Register
-			ledger := t.AsOf(capture)
-			err := ledger.Replica(c.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
-				list, err = register.List(ctx, client, f, capture)
+			err := t.AsOf(capture).View(c.Context(), func(ctx context.Context, v *view.View) (err error) {
+				if list, err = register.List(ctx, v, f, capture); err == nil && v.Old() {
+					list.KnownUntil = notation.Second(v.Ledger.AsOfUnixNano)
+				}
 				return err
 			})
 			if err != nil {
@@ -116,6 +117,10 @@ func narrowRegister(list *register.Register, columns int) string {
 	if slices.ContainsFunc(strings.Split(rows, "\n"), tooWide) {
 		rows = withoutSites.String()
 	}
+	asOf := list.AsOf
+	if list.KnownUntil != "" {
+		asOf += ", by the ledger of " + list.KnownUntil
+	}
 	return fmt.Sprintf("%s%d of %s, as of %s; --details has all columns\n", rows, len(list.Meters),
-		plural.Count(list.Registered, "meter"), list.AsOf)
+		plural.Count(list.Registered, "meter"), asOf)
 }

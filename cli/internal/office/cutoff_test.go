@@ -26,6 +26,7 @@ func TestACutOffReplicaShowsNoStatus(t *testing.T) {
 	replica := ledger.Serve(t, "replica")
 	target, command := new(base.Target), new(cobra.Command)
 	target.Flags(command)
+	target.StaleFlag(command, time.Minute)
 	check(t, command.ParseFlags([]string{"--server", replica.Address, "--spki", replica.SPKI}))
 	c := Config{Desk: *target.Desk(nil), Inbox: t.TempDir()}
 	c.Desk.NetworkID = networkID
@@ -35,6 +36,12 @@ func TestACutOffReplicaShowsNoStatus(t *testing.T) {
 
 	for _, page := range pages {
 		e.do("has not heard from a quorum since", page)
+	}
+	check(t, command.ParseFlags([]string{"--stale", "900000h"}))
+	patient := c
+	patient.Desk.Present = target.Present()
+	for _, page := range pages {
+		serve(t, patient).do("This page shows the ledger as of", page)
 	}
 	for _, page := range pages {
 		ledger.Do(func(n *statetest.Network) { n.NowUnix = time.Now().Unix() })

@@ -18,13 +18,16 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	xlanguage "golang.org/x/text/language"
 
 	"github.com/lacre-metrology/lacre/audit/history"
+	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/services/public/pages"
@@ -172,6 +175,8 @@ type request struct {
 
 	shown            string
 	notes, questions []string
+
+	oldLedger atomic.Pointer[time.Time] // the time of the ledger that was read; nil if it is recent
 }
 
 // A fault is a reason why a form was not accepted.
@@ -230,7 +235,8 @@ func (o *Office) handle(w http.ResponseWriter, hr *http.Request, f func(*request
 	ctx, cancel := context.WithCancel(hr.Context()) // closes the connections of snapshots
 	defer cancel()
 	desk := o.Desk
-	r := &request{Request: hr.WithContext(ctx), language: o.language.Load(), w: w, office: o, desk: &desk}
+	r := &request{language: o.language.Load(), w: w, office: o, desk: &desk}
+	r.Request = hr.WithContext(base.ReportingOldViews(ctx, func(asOf time.Time) { r.oldLedger.Store(&asOf) }))
 	desk.Replicas = cmp.Or(desk.Replicas, desk.Network) // the check after a submission needs a new snapshot
 	desk.User, desk.Network = r, &reusing{Network: desk.Network}
 	err := f(r)
@@ -240,6 +246,9 @@ func (o *Office) handle(w http.ResponseWriter, hr *http.Request, f func(*request
 	status, problem := http.StatusBadGateway, fault{message: r.translate(err.Error())}
 	if errors.Is(err, errGone) {
 		status, problem = http.StatusNotFound, fault{message: message{Text: r.say("error.gone")}}
+	}
+	if stale, ok := errors.AsType[*view.StaleError](err); ok {
+		problem.message = message{Text: r.say("error.stale", r.moment(notation.Second(stale.AsOf.UnixNano())))}
 	}
 	r.faults = []fault{problem}
 	if err := r.respond(status, "error", r.say("error.title"), nil); err != nil {
@@ -251,6 +260,7 @@ func (o *Office) handle(w http.ResponseWriter, hr *http.Request, f func(*request
 type page struct {
 	Root, Language, Network, CSRF string
 	Name, Title                   string
+	OldLedger                     string // a notice, if the page is from a ledger that is not recent
 	Faults                        []fault
 	Data                          any
 	query                         url.Values
@@ -275,9 +285,12 @@ func (r *request) respond(status int, name, title string, data any) error {
 	query := r.URL.Query()
 	query.Del("lang")
 	var b strings.Builder
-	err := r.templates.ExecuteTemplate(&b, name, &page{Root: r.root(), Language: r.tag, Network: r.office.Name,
-		CSRF: r.office.access.csrf, Name: name, Title: title, Faults: r.faults, Data: data, query: query})
-	if err != nil {
+	p := &page{Root: r.root(), Language: r.tag, Network: r.office.Name,
+		CSRF: r.office.access.csrf, Name: name, Title: title, Faults: r.faults, Data: data, query: query}
+	if asOf := r.oldLedger.Load(); asOf != nil {
+		p.OldLedger = r.say("ledger.old", r.moment(notation.Second(asOf.UnixNano())))
+	}
+	if err := r.templates.ExecuteTemplate(&b, name, p); err != nil {
 		return err
 	}
 	r.w.Header().Set("Content-Type", "text/html; charset=utf-8")
