@@ -27,7 +27,19 @@ var errNoReplica = errors.New("there is no replica to ask")
 // ends under replaced keys, ErrDropped if a replica is on the other side of a recovery, and history.ErrRefuted if the
 // chosen replica's answer does not verify.
 func (n *Network) Open(ctx context.Context, need Need, replicas ...Replica) (*View, error) {
+	surveyIsOld := len(replicas) > 1 && n.hasSurveyOlderThan(doubtSurveyAfter)
 	v, err := n.choose(ctx, need, replicas)
+
+	// A recovery since the survey leaves the sound replicas below the expected height. One that a replica proved during
+	// the search may have dropped the blocks of the best view.
+	foundOldView := err == nil && v.Old()
+	foundNoRecentView := foundOldView || errors.As(err, new(*StaleError))
+	mayHaveMissedRecovery := surveyIsOld && foundNoRecentView
+	configurationChanged := err == nil && v.Trust != n.Trust()
+	if mayHaveMissedRecovery || configurationChanged {
+		n.forgetSurvey()
+		v, err = n.choose(ctx, need, replicas)
+	}
 	if err != nil {
 		n.forgetSurvey()
 		return nil, cmp.Or(ctx.Err(), err)
@@ -232,8 +244,9 @@ func (c *recordingChecker) explain(rejection, unproven error) error {
 	if c.checked == nil {
 		return fmt.Errorf("%w: %w", history.ErrRefuted, rejection)
 	}
-	if why := c.BeyondEpoch(signature.Direct{}, c.checked); why != "" {
-		return fmt.Errorf("%w: %w: %s", history.ErrUndecided, ErrDropped, why)
+	if c.BeyondEpoch(signature.Direct{}, c.checked) != "" {
+		return fmt.Errorf("%w: %w: retired keys signed its %d records after their epoch had ended; read a replica that "+
+			"has the recovery", history.ErrUndecided, ErrDropped, c.checked.Checkpoint.Size)
 	}
 	if reason.Of(unproven) == reason.UnsupportedVersion {
 		return judged(unproven)

@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	surveyEvery = 30 * time.Second // interval between the surveys of Open
-	surveyGrace = time.Second      // how long a survey waits for further replicas once one has answered
+	surveyEvery      = 30 * time.Second // interval between the surveys of Open
+	doubtSurveyAfter = 2 * time.Second  // the same, while Open finds no recent view
+	surveyGrace      = time.Second      // how long a survey waits for further replicas once one has answered
 )
 
 var errSilent = errors.New("it did not answer in time")
@@ -135,6 +136,12 @@ func (n *Network) candidates(ctx context.Context, replicas []Replica) (present, 
 		}
 	}
 	return present, absent, nil
+}
+
+func (n *Network) hasSurveyOlderThan(age time.Duration) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return !n.surveyed.IsZero() && time.Since(n.surveyed) > age
 }
 
 // forgetSurvey makes the next call of Open ask all replicas again.

@@ -268,6 +268,25 @@ func TestC8_ReplicasFromBeforeARecoveryArePassedOver(t *testing.T) {
 	}
 }
 
+func TestC8_ARecoveryAfterTheSurveyIsNoticed(t *testing.T) {
+	w := newWorld(t, 6)
+	survivor := w.Backup(t)
+	for _, meter := range []string{"m-1", "m-2", "m-3"} {
+		w.Do(register(meter))
+	}
+	replicas := []view.Replica{w.serve("lost", w.Ledger), w.serve("survivor", survivor)}
+	network := view.New(w.config)
+	if _, err := network.Open(t.Context(), view.History(), replicas...); err != nil {
+		t.Fatal(err)
+	}
+
+	survivor.Do(func(n *statetest.Network) { n.Recover() })
+	network.AgeSurvey(5 * time.Second)
+	if v, err := network.Open(t.Context(), view.History(), replicas...); err != nil || v.Name() != "survivor" {
+		t.Errorf("got %+v and %v, want the recovered ledger", v, err)
+	}
+}
+
 func TestC8_ARecoveryThatDropsAVerifiedConfigurationIsRefused(t *testing.T) {
 	w := newWorld(t, 6)
 	forged := w.Backup(t)
