@@ -62,7 +62,8 @@ const UncertaintySuffix = "_expanded_uncertainty"
 // Uncertainty finds, among a result's values, the expanded uncertainty of the given value.
 func Uncertainty(values []Value, of Value) (Value, bool) {
 	for _, v := range values {
-		if v.Name == of.Name+UncertaintySuffix && v.Unit == of.Unit && v.Scale == of.Scale {
+		name, isUncertainty := strings.CutSuffix(v.Name, UncertaintySuffix)
+		if isUncertainty && name == of.Name && v.Unit == of.Unit && v.Scale == of.Scale {
 			return v, true
 		}
 	}
