@@ -115,6 +115,7 @@ type provenPage struct {
 	end     state.BlockRef
 	headers []*recordv1.ProvenRecord
 	has     map[uint64]bool // headers already in the page, keyed by height
+	nodes   map[tlog.NodeID]digest.Digest
 	bytes   int
 }
 
@@ -124,7 +125,21 @@ func (s *Server) pageAt(height uint64) (*provenPage, error) {
 			newest)
 	}
 	end, err := epoch.BlockAt(s.Store, height)
-	return &provenPage{store: s.Store, end: end, has: map[uint64]bool{}}, err
+	return &provenPage{store: s.Store, end: end, has: map[uint64]bool{},
+		nodes: map[tlog.NodeID]digest.Digest{}}, err
+}
+
+// Node implements tlog.Nodes. It reads each node once, because the proofs of a page share most of them.
+func (p *provenPage) Node(id tlog.NodeID) (digest.Digest, error) {
+	if hash, ok := p.nodes[id]; ok {
+		return hash, nil
+	}
+	hash, err := p.store.Node(id)
+	if err != nil {
+		return digest.Zero, err
+	}
+	p.nodes[id] = hash
+	return hash, nil
 }
 
 // full reports whether the answer must end, so that it stays below the 4 MiB that gRPC clients accept by default.
@@ -150,7 +165,7 @@ func (p *provenPage) prove(index uint64) (*recordv1.ProvenRecord, error) {
 	if err != nil {
 		return nil, err
 	}
-	path, err := tlog.InclusionProof(p.store, index, p.end.Size)
+	path, err := tlog.InclusionProof(p, index, p.end.Size)
 	p.bytes += len(leaf) + len(path)*digest.Size
 	return receipt.Prove(leaf, index, path), err
 }
