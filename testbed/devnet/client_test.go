@@ -79,6 +79,32 @@ func TestAClientFollowsEveryMeasurementOnce(t *testing.T) {
 		o.followOnce(follow, total, total)
 	}
 	o.checkEvidence(own)
+	o.checkJob(observer, client.AllMeters, total)
+	o.checkJob(own, "north", total)
+}
+
+// checkJob checks that a job ends after the ledger's measurements, and that none follows the cursor for now.
+func (o *office) checkJob(c *client.Client, meter string, total int) {
+	now, err := c.Now(o.ctx, meter)
+	o.must(err)
+	var last *client.Measurement
+	for cursor, want := range map[client.Cursor]int{"": total, now: 0} {
+		count := 0
+		for m, err := range c.CatchUp(o.ctx, meter, cursor) {
+			o.must(err)
+			last = m
+			count++
+		}
+		if count != want {
+			o.t.Fatalf("CatchUp of %s yields %d measurements, want %d", meter, count, want)
+		}
+	}
+
+	again, err := c.Measurement(o.ctx, last.Meter, last.Counter)
+	o.must(err)
+	if again.Index != last.Index || again.Assessment.Outcome != last.Assessment.Outcome {
+		o.t.Errorf("Measurement returns %+v, want %+v", again, last)
+	}
 }
 
 // office is a network whose nodes can be stopped one by one.

@@ -58,13 +58,19 @@ func TestReadingAFleet(t *testing.T) {
 	}()
 
 	t.Logf("%d meters, %d measurements", *fleetMeters, measurements)
-	var followed strings.Builder
-	cpu := runToEnd(t, &followed, "follow-all", dir, strconv.Itoa(measurements))
-	t.Logf("FollowAll:         %.1f s of CPU; %s", cpu.Seconds(), followed.String())
-	cpu = runToEnd(t, io.Discard, "lacre", "audit", "--network", dir)
-	t.Logf("audit:             %.1f s of CPU", cpu.Seconds())
-	cpu = runToEnd(t, io.Discard, "lacre", "affected", "--module", "interval", "--csv", "--network", dir)
-	t.Logf("affected --module: %.1f s of CPU", cpu.Seconds())
+	t.Run("FollowAll", func(t *testing.T) {
+		var printed strings.Builder
+		cpu := runToEnd(t, &printed, "follow-all", dir, strconv.Itoa(measurements))
+		t.Logf("%.1f s of CPU; %s", cpu.Seconds(), printed.String())
+	})
+	t.Run("audit", func(t *testing.T) {
+		cpu := runToEnd(t, io.Discard, "lacre", "audit", "--network", dir)
+		t.Logf("%.1f s of CPU", cpu.Seconds())
+	})
+	t.Run("affected", func(t *testing.T) {
+		cpu := runToEnd(t, io.Discard, "lacre", "affected", "--module", "interval", "--csv", "--network", dir)
+		t.Logf("%.1f s of CPU", cpu.Seconds())
+	})
 }
 
 // runToEnd runs a program that must succeed, and returns its CPU time.
