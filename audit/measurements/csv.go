@@ -39,6 +39,10 @@ type CSV struct {
 	assessed []string // nil in a file of an earlier release
 	header   []string
 	dropped  []string
+
+	// places has the position of each of placed among the value columns, or -1. Most rows have the same fields.
+	placed []approval.Field
+	places []int
 }
 
 // NewCSV returns a CSV that writes the header with the first row.
@@ -85,17 +89,8 @@ func (c *CSV) Write(r *Row) error {
 	}
 	cells := slices.Repeat([]any{""}, len(c.header))
 	end := len(c.header) - len(c.assessed)
-	values := c.header[len(leading) : end-len(c.trailing)]
-	for i, f := range r.Fields {
-		name := column(f.Name, f.Unit)
-		at := slices.Index(values, name)
-		switch {
-		case at < 0:
-			if c.Dropped != nil && !slices.Contains(c.dropped, name) {
-				c.Dropped(name, r.Counter)
-				c.dropped = append(c.dropped, name)
-			}
-		case !r.Refused && i < len(r.Measured):
+	for i, at := range c.place(r) {
+		if at >= 0 && !r.Refused && i < len(r.Measured) {
 			cells[len(leading)+at] = table.Verbatim(r.Measured[i].Text)
 		}
 	}
@@ -107,6 +102,26 @@ func (c *CSV) Write(r *Row) error {
 	}
 	copy(cells[end:], []any{r.Assessment.Outcome, r.Assessment.Use, strings.Join(caveats, " ")})
 	return c.out.Row(cells...)
+}
+
+// place returns the position of each of a row's fields among the value columns, or -1 if it has no column.
+func (c *CSV) place(r *Row) []int {
+	sameColumn := func(a, b approval.Field) bool { return a.Name == b.Name && a.Unit == b.Unit }
+	if slices.EqualFunc(r.Fields, c.placed, sameColumn) {
+		return c.places
+	}
+	values := c.header[len(leading) : len(c.header)-len(c.assessed)-len(c.trailing)]
+	c.placed = r.Fields
+	c.places = make([]int, len(r.Fields))
+	for i, f := range r.Fields {
+		name := column(f.Name, f.Unit)
+		c.places[i] = slices.Index(values, name)
+		if c.places[i] < 0 && c.Dropped != nil && !slices.Contains(c.dropped, name) {
+			c.Dropped(name, r.Counter)
+			c.dropped = append(c.dropped, name)
+		}
+	}
+	return c.places
 }
 
 // trailing returns the cells after the values, in column order.
