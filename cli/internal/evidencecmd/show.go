@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/evidence"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 func newEvidenceShow(a *base.App) *cobra.Command {
@@ -52,6 +53,7 @@ Exit code: 0 if the piece is kept or erased; 1 if it is absent.`,
 		},
 	})
 	p.Flags(c)
+	p.StaleFlag(c, view.DefaultLimit)
 	p.meterFlag(c)
 	return c
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 // A ModuleShower prints the approval of a module on a network.
@@ -32,12 +33,13 @@ The FILE of a draft or signed statement is shown as by "lacre statement show".`
   lacre approval show approval.dsse`
 	base.DigestVar(c.Flags(), &networkID, "network-id",
 		"digest of the genesis configuration; needed for MODULE without a network directory")
+	j.StaleFlag(c, view.DefaultLimit)
 	base.RareExcept(c, "json", "network")
 	showFile := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) error {
 		namedLikeFile := slices.Contains([]string{".json", ".dsse", ".draft"}, filepath.Ext(args[0]))
 		if namedLikeFile || slices.ContainsFunc(fileFlags, c.Flags().Changed) || j.isStatement(args[0]) {
-			a.NoEffect(c, "for a file", "network-id")
+			a.NoEffect(c, "for a file", "network-id", "stale")
 			return showFile(c, args)
 		}
 		return showModule(c.Context(), a, &j.Target, networkID, args[0])
