@@ -156,6 +156,9 @@ func runAudit(ctx context.Context, a *base.App, r *auditRun) error {
 	case r.tiles != "":
 		outcome.Report, ended = r.copied(ctx, a, options, follow)
 	case isDirectory(r.Ledger):
+		// The view only states the time of an old directory. The audit reports whatever is wrong with it.
+		ledger := r.Audit().Trusting(options.Trust)
+		_ = ledger.Ask(ctx, r.Ledger, func(context.Context, *view.View) error { return nil })
 		rehashed := progress.New(a.Err, "blocks re-hashed")
 		outcome, ended = source.AuditDirectory(ctx, r.Ledger, r.cold, options,
 			func(done, of uint64) { rehashed.Set(int(done), int(of)) }, func(done, of uint64) {
