@@ -54,7 +54,9 @@ var examinations = []*form{
 
 // A result is the outcome of a form that drafts nothing.
 type result struct {
-	form     string
+	form      string
+	oldLedger *time.Time // as in request
+
 	Verdict  string   // a term
 	Bias     string   // the mean error, in the libraries' words
 	Warnings []string // of the libraries, shown first
@@ -96,6 +98,7 @@ func (v *result) add(verdict, why, name string, cells ...string) {
 
 func (s *submission) finished(v *result) (string, error) {
 	v.form = s.form.Name
+	v.oldLedger = s.oldLedger.Load()
 	return "result/" + s.office.results.put(v), nil
 }
 
@@ -104,6 +107,7 @@ func (o *Office) showResult(r *request) error {
 	if err != nil {
 		return err
 	}
+	r.oldLedger.Store(v.oldLedger)
 	if query := r.URL.Query(); v.Passed != nil && query.Has("url") {
 		if site, err := sitelink.Parse(strings.TrimSpace(query.Get("url"))); err == nil {
 			page, err := v.Passed.Certificate(digest.Plain(v.page), site)

@@ -55,6 +55,9 @@ func (o *Office) export(r *request) error {
 	if err != nil {
 		return err
 	}
+	if asOf := r.oldLedger.Load(); asOf != nil { // the table has no place for a notice
+		name = strings.Replace(name, ".", "-as-of-"+asOf.UTC().Format("2006-01-02T150405Z")+".", 1)
+	}
 	return r.downloadFrom(name, file, sizeBytes)
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
-	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
@@ -155,11 +154,11 @@ func (*Office) showMeter(r *request) error {
 }
 
 func (*Office) showApprovals(r *request) error {
-	var list []typeapproval.Listed
-	err := r.desk.Network.Approver(r.Context(), func(ctx context.Context, c approvalv1.ApprovalServiceClient) (err error) {
-		list, err = typeapproval.List(ctx, c, time.Now())
+	ledger, err := r.desk.AtPresent().Network.Certified(r.Context(), r.desk.NetworkID)
+	if err != nil {
 		return err
-	})
+	}
+	list, err := typeapproval.ListOn(ledger, time.Now())
 	if err != nil {
 		return err
 	}
