@@ -56,6 +56,9 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	return base.Finish(stderr, explainGuess(c, err))
 }
 
+// Tree returns the root of all commands, for tests that must cover each of them.
+func Tree() *cobra.Command { return newRoot(&base.App{}) }
+
 func init() {
 	// Run the root's hook for every command, even if an intermediate command has a hook.
 	cobra.EnableTraverseRunHooks = true

@@ -16,6 +16,8 @@ import (
 	"net/url"
 	"strings"
 	"sync/atomic"
+
+	"github.com/lacre-metrology/lacre/internal/system/sockets"
 )
 
 // listen listens at a loopback address.
@@ -28,7 +30,7 @@ func listen(ctx context.Context, config *net.ListenConfig, address string) (net.
 			return nil, fmt.Errorf("--listen is %.80q; want a loopback address in digits with a port, such as "+
 				"127.0.0.1:0", address)
 		}
-		return config.Listen(ctx, "tcp", address)
+		return sockets.Listen(*config, address)
 	}
 	var ip [3]byte
 	rand.Read(ip[:])
