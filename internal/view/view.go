@@ -3,13 +3,11 @@ package view
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/reading/blocks"
@@ -109,13 +107,5 @@ func (v *View) networkID(ctx context.Context) (digest.Digest, error) {
 // Reveals returns every reveal of a canary test, in order. Without them, a replica could hide that a measurement is a
 // test.
 func (v *View) Reveals(ctx context.Context) ([]receipt.Stated, error) {
-	canaries := record.SubjectCanary("")
-	chronicle := history.NewChronicle(history.NoRecord, canaries)
-	snapshot, err := v.State(ctx, chronicle)
-	if err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(chronicle.On(canaries, snapshot.Head().Height), func(st receipt.Stated) bool {
-		return st.Envelope.PayloadType != record.TypeCanaryReveal
-	}), nil
+	return v.Statements().Reveals(ctx, v.Trust)
 }
