@@ -15,10 +15,15 @@ import (
 
 // A nightly job processes what has arrived since its last run, and ends. Its first run skips the past.
 func ExampleClient_CatchUp() {
-	ctx := context.Background()
+	if err := nightlyJob(context.Background()); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func nightlyJob(ctx context.Context) error {
 	c, err := client.Open(ctx, client.Config{Dir: "/var/lib/lacre", KeyFile: "observer.pem"})
 	if err != nil {
-		log.Fatal(err)
+		return err
 	}
 	defer c.Close()
 
@@ -28,23 +33,26 @@ func ExampleClient_CatchUp() {
 		cursor, err = c.Now(ctx, client.AllMeters)
 	}
 	if err != nil {
-		log.Fatal(err)
+		return err
 	}
-	save := func(cursor client.Cursor) { // a real job stores it in the same transaction as a measurement's effect
-		if err := os.WriteFile("cursor", []byte(cursor), 0o600); err != nil {
-			log.Fatal(err)
-		}
+	save := func(cursor client.Cursor) error { // a real job stores it in the transaction of a measurement's effect
+		return os.WriteFile("cursor", []byte(cursor), 0o600)
 	}
-	save(cursor)
+	if err := save(cursor); err != nil {
+		return err
+	}
 
 	for m, err := range c.CatchUp(ctx, client.AllMeters, cursor) {
 		if err != nil {
-			log.Fatal(err)
+			return err
 		}
 		fmt.Println(m.Meter, m.Counter, m.Assessment.Headline)
-		save(m.Cursor)
+		if err := save(m.Cursor); err != nil {
+			return err
+		}
 	}
 	fmt.Println("complete as of", c.AsOf())
+	return nil
 }
 
 // This example lists the meters of a development network. docs/tutorials/integrate.md also submits and follows.

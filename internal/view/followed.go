@@ -75,8 +75,9 @@ func (f *Followed) Poll(ctx context.Context, timeout time.Duration, replicas ...
 	all := f.Checkpoints(ctx, timeout, replicas...)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for i, c := range all {
-		name := replicas[i].Name
+	for i, r := range replicas {
+		c := all[i]
+		name := r.Name
 		switch {
 		case c.Response == nil: // its earlier checkpoint is still true
 		case c.Err == nil:

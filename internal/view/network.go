@@ -149,19 +149,17 @@ func (n *Network) checkKnown(offered *governance.History) error {
 }
 
 func (n *Network) verify(listed *recordv1.ConfigurationHistory) (*governance.History, error) {
-	want := n.config.NetworkID
+	var offered digest.Digest
+	if all := listed.GetConfigurations(); len(all) > 0 {
+		offered = networkOf(all[0].GetConfiguration().GetRecord())
+	}
+	if want := n.config.NetworkID; want != digest.Zero && offered != want {
+		return nil, fmt.Errorf("%w: the replica belongs to network %s, not to %s", governance.ErrHistory, offered, want)
+	}
 	if n.config.Trust == nil {
-		if want == digest.Zero && len(listed.GetConfigurations()) > 0 {
-			want = networkOf(listed.GetConfigurations()[0].GetConfiguration().GetRecord())
-		}
-		return governance.VerifyFrom(listed, want)
+		return governance.VerifyFrom(listed, offered)
 	}
-	history, err := governance.Verify(listed, n.config.Trust)
-	if err == nil && want != digest.Zero && history.NetworkID != want {
-		return nil, fmt.Errorf("%w: it belongs to network %s, expected %s", governance.ErrHistory,
-			history.NetworkID.Short(), want.Short())
-	}
-	return history, err
+	return governance.Verify(listed, n.config.Trust)
 }
 
 // networkOf returns the id of the network that begins with a record, or zero if the record is malformed.

@@ -254,7 +254,7 @@ func TestC8_ReplicasFromBeforeARecoveryArePassedOver(t *testing.T) {
 	w.Do(func(n *statetest.Network) { n.Recover() })
 	w.Do(renew)
 	lost := []view.Replica{w.serve("lost 1", dropped), w.serve("lost 2", dropped)}
-	all := append(lost[:2:2], w.serve("sound", w.Ledger))
+	all := []view.Replica{lost[0], lost[1], w.serve("sound", w.Ledger)}
 
 	for range 2 { // with the old trust bundle, and then with the extended one
 		v := w.mustOpen(present, all...)

@@ -161,7 +161,15 @@ func ReportingOldViews(ctx context.Context, report func(asOf time.Time)) context
 	return context.WithValue(ctx, oldViewKey{}, report)
 }
 
-// refusal attaches the exit code and the remedy to an error of the view.
+// CheckAge returns the refusal that l would give for the age of a view that was opened for an audit.
+func (l Ledger) CheckAge(v *view.View) error {
+	if v.Ledger == nil { // the caller verifies each record, and checks the age of its proof
+		return nil
+	}
+	return l.refusal(l.need.CheckAge(v.AsOf()))
+}
+
+// refusal attaches the exit code and the remedy to an error of the view. It returns nil for nil.
 func (l Ledger) refusal(err error) error {
 	stale, isStale := errors.AsType[*view.StaleError](err)
 	switch {
@@ -172,6 +180,8 @@ func (l Ledger) refusal(err error) error {
 			advice += fmt.Sprintf("; --stale %dh accepts an answer as of that time", hours)
 		}
 		err = remedy.Instead(fmt.Errorf("the status is unknown: %w", err), advice)
+	case errors.Is(err, history.ErrRefuted) && l.trust != nil:
+		return &ExitError{Code: ExitRefuted, Err: fmt.Errorf("refuted: %w", err)}
 	case !errors.Is(err, trust.ErrReplaced) && !errors.Is(err, view.ErrDropped):
 		return err
 	}

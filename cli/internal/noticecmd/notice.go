@@ -17,7 +17,6 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/evidencecmd"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/sitelink"
-	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 // noticeRun holds the flags of "notice".
@@ -207,20 +206,40 @@ func runNotice(ctx context.Context, a *base.App, r *noticeRun, args []string) er
 	defer engine.Close() //nolint:errcheck // its results have already been used.
 	w.runner = engine
 	w.fetchModule = r.PublicModules(a)
-	return r.Present().Trusting(w.trust).View(ctx, func(ctx context.Context, v *view.View) error {
-		w.replica = v
-		w.fetchReveals = v.Reveals
-		w.trust = v.Trust
-		if w.reader == nil {
+
+	ctx, disconnect := context.WithCancel(ctx)
+	defer disconnect()
+	if err := r.openLedger(ctx, w); err != nil {
+		return err
+	}
+	if w.reader == nil {
+		return writeNotices(ctx, a, w, list)
+	}
+	gateways := &base.Target{Dir: r.Dir, Patience: r.Patience} // --server names the replica
+	return evidencecmd.CallGateway(ctx, gateways, w.reader.Identity,
+		func(ctx context.Context, gateway evidencev1.EvidenceServiceClient) error {
+			w.gateway = gateway
 			return writeNotices(ctx, a, w, list)
-		}
-		gateways := &base.Target{Dir: r.Dir, Patience: r.Patience} // --server names the replica
-		return evidencecmd.CallGateway(ctx, gateways, w.reader.Identity,
-			func(ctx context.Context, gateway evidencev1.EvidenceServiceClient) error {
-				w.gateway = gateway
-				return writeNotices(ctx, a, w, list)
-			})
-	})
+		})
+}
+
+// openLedger gives w its replica. The index accounts for every row, so a replica that is unreachable, old or forged
+// fails the rows and not the command.
+func (r *noticeRun) openLedger(ctx context.Context, w *noticeWriter) error {
+	open, err := r.Audit().Trusting(w.trust).Connect(ctx)
+	if err != nil {
+		return err
+	}
+	v, err := open()
+	if err != nil {
+		w.replicaErr = err
+		return ctx.Err()
+	}
+	w.replica = v
+	w.fetchReveals = v.Reveals
+	w.trust = v.Trust
+	w.replicaErr = r.Present().CheckAge(v)
+	return nil
 }
 
 // prepareCases reads what the case files need besides the replica's answers.

@@ -50,7 +50,7 @@ type noticeWriter struct {
 	fetchModule base.ModuleFetcher       // may be nil
 	exposed     int                      // the number of case files that keep a withheld module from an earlier run
 
-	// Once a node is unreachable, later rows fail at once with the same error, and do not wait for the timeout again.
+	// Once a node is unreachable or too old, later rows fail at once with the same error.
 	replicaErr, gatewayErr error
 }
 

@@ -119,7 +119,7 @@ func runRenew(ctx context.Context, a *base.App, r *renewRun, name string) error 
 	stamps, openStampsErr := r.Timestamps(ctx, r.timestamps)
 
 	var draft *renewalDraft
-	err = r.History().Trusting(pinned).View(ctx, func(ctx context.Context, v *view.View) (err error) {
+	err = r.Audit().Trusting(pinned).View(ctx, func(ctx context.Context, v *view.View) (err error) {
 		draft, err = draftRenewal(ctx, v, file, v.Trust, stamps)
 		return err
 	})

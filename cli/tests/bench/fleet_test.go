@@ -35,7 +35,7 @@ const samplesOfEachMeter = 4
 // runs it. Each reader is a new process without a cache.
 func TestReadingAFleet(t *testing.T) {
 	if *fleetMeters == 0 {
-		t.Skip("needs -fleet METERS")
+		t.Skip("run make fleet") //nolint:forbidigo // it is a benchmark, which `make fleet` runs.
 	}
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	dir := filepath.Join(t.TempDir(), "net")

@@ -120,7 +120,7 @@ func (s *Server) bundle(ctx context.Context, code notice.Code, register bool) (*
 			}
 			b, r, err := openBundle(answer.GetBundle(), code)
 			if wrongCode = err; wrongCode != nil {
-				return nil
+				return nil //nolint:nilerr // the caller returns wrongCode.
 			}
 			return checkRevealed(b, r.Measurement, known)
 		})
