@@ -325,7 +325,7 @@ age: build ## time every command that reads the ledger, on a small ledger and on
 	bin/lacre bench age $(AGE)
 
 .PHONY: fleet
-fleet: ## measure audit, affected and FollowAll on a ledger of METERS (default: 100,000); takes about ten minutes
+fleet: ## measure audit, affected and FollowAll on a ledger of METERS (default: 100,000); takes about five minutes
 	go test -vet=off -v -count=1 -timeout 4h -run TestReadingAFleet ./cli/tests/bench -fleet $(or $(METERS),100000)
 
 .PHONY: join
