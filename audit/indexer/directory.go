@@ -73,8 +73,8 @@ func (d *Directory) Has(day string) bool {
 }
 
 // Next returns the day after the newest closed day, and the Options.Kept value with which to resume there. The time is
-// zero if no day is closed. The value also has the checkpoints of the closed days, which Read then proves. Pass it even
-// if the reading begins at another day.
+// zero if no day is closed. The value also has the checkpoints of the closed days, which Read then proves. Pass it
+// even if the reading begins at another day.
 func (d *Directory) Next() (next time.Time, kept []byte, err error) {
 	if len(d.index.Spans) == 0 {
 		return next, nil, nil

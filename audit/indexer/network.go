@@ -93,7 +93,8 @@ func (s *source) checkPublished(ctx context.Context, v *view.View) error {
 	return nil
 }
 
-// contains reports whether a ledger has a block. The error wraps history.ErrUndecided if the ledger may still reach it.
+// contains reports whether a ledger has a block. The error wraps history.ErrUndecided if the ledger may still reach
+// it.
 func contains(ctx context.Context, ledger *blocks.Ledger, block state.BlockRef) (bool, error) {
 	head := ledger.Head
 	if block.Size <= head.Size {

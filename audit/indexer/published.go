@@ -94,7 +94,8 @@ func decodeCheckpoint(summary io.Reader) (daily.Checkpoint, error) {
 	}
 }
 
-// publicationMagic identifies the value that Directory.Next returns: a publication, and a Day.Kept. It is never stored.
+// publicationMagic identifies the value that Directory.Next returns: a publication, and a Day.Kept. It is never
+// stored.
 const publicationMagic = "lacre/indexer-directory/v1\n"
 
 // encode returns the value of Options.Kept for p and a Day.Kept.

@@ -27,8 +27,8 @@ type Checkpoint struct {
 	AsOf time.Time
 }
 
-// Checkpoints asks all replicas at once, and returns a result for each. It first learns any newer configuration, so the
-// results do not depend on the order of the replicas. Unless timeout is 0, it limits each of these two steps.
+// Checkpoints asks all replicas at once, and returns a result for each. It first learns any newer configuration, so
+// the results do not depend on the order of the replicas. Unless timeout is 0, it limits each of these two steps.
 func (n *Network) Checkpoints(ctx context.Context, timeout time.Duration, replicas ...Replica) []Checkpoint {
 	all := fetchCheckpoints(ctx, timeout, replicas)
 	n.knowledge().judge(all)

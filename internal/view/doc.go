@@ -1,5 +1,5 @@
-// Package view opens the ledger for every reader. It chooses the replica, extends the trust bundle, and decides whether
-// the replica's answers may be believed.
+// Package view opens the ledger for every reader. It chooses the replica, extends the trust bundle, and decides
+// whether the replica's answers may be believed.
 //
 // A [Network] has what a reader has verified so far. [Network.Open] takes the reader's [Need] and returns a [View].
 // A reader that compares the replicas calls [Network.Checkpoints], and a service with a follower calls [Follow].
@@ -13,5 +13,6 @@
 //   - An answer that does not verify is an error. Open never hides it by asking another replica.
 //
 // Known holes: a trust bundle that is older than a replacement of the keys cannot reveal that replacement unless some
-// replica proves it. A reader with neither a trust bundle nor a network id believes the first genesis that it is shown.
+// replica proves it. A reader with neither a trust bundle nor a network id believes the first genesis that it is
+// shown.
 package view

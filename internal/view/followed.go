@@ -17,8 +17,8 @@ import (
 )
 
 // Followed is a network whose blocks a follower reads. A follower hears of new blocks only, so it cannot tell an idle
-// ledger from a replica that is cut off. Followed can, by the replicas' renewed certificates. It is safe for concurrent
-// use.
+// ledger from a replica that is cut off. Followed can, by the replicas' renewed certificates. It is safe for
+// concurrent use.
 type Followed struct {
 	*Network
 	follower *follower.Follower
@@ -91,7 +91,8 @@ func (f *Followed) Poll(ctx context.Context, timeout time.Duration, replicas ...
 	return all
 }
 
-// Newest returns a replica's newest checkpoint. It asks the replica only if no earlier answer has reached size records.
+// Newest returns a replica's newest checkpoint. It asks the replica only if no earlier answer has reached size
+// records.
 func (f *Followed) Newest(ctx context.Context, timeout time.Duration, r Replica, size uint64) Checkpoint {
 	f.mu.Lock()
 	last, ok := f.newest[r.Name]

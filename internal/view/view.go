@@ -32,8 +32,8 @@ type View struct {
 	replicas []Replica // all that Open could choose from
 }
 
-// Reopen returns the newest view of the same network, from any of its replicas. A reader that runs for long must reopen
-// its view, because the replica may be cut off, and a recovery may drop the head.
+// Reopen returns the newest view of the same network, from any of its replicas. A reader that runs for long must
+// reopen its view, because the replica may be cut off, and a recovery may drop the head.
 func (v *View) Reopen(ctx context.Context, need Need) (*View, error) {
 	v.network.forgetSurvey() // heights alone would pass over a replica whose ledger a recovery has shortened
 	return v.network.Open(ctx, need, v.replicas...)

@@ -158,14 +158,15 @@ func (r *eventsRun) proven(ctx context.Context, o events.Options) (list *events.
 // publicEvents prints the events that can be read without access to measurements.
 func publicEvents(ctx context.Context, a *base.App, r *eventsRun, o events.Options) error {
 	var known *events.Public
-	err := r.History().Trusting(o.Trust).Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+	ledger := r.History().Trusting(o.Trust)
+	err := ledger.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
 		known, err = events.Told(ctx, client, o)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	snapshot, err := r.History().Trusting(o.Trust).Certified(ctx, known.NetworkID.String(), known.Seen)
+	snapshot, err := ledger.Certified(ctx, known.NetworkID.String(), known.Seen)
 	if err != nil {
 		return err
 	}

@@ -113,7 +113,8 @@ func namedEvidence(ctx context.Context, t *base.Target, meter string) (list []ev
 	if _, err := t.Required(); err != nil {
 		return nil, false, err // both a replica and a gateway are needed, but --server names only one node
 	}
-	err = t.Directory().Present().Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
+	ledger := t.Directory().Present()
+	err = ledger.Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) (err error) {
 		list, unknown, err = evidence.Named(ctx, client, meter)
 		return err
 	})

@@ -35,9 +35,9 @@ func Compare(known, offered *governance.History) Relation {
 	return Same
 }
 
-// CompareNewest is like Compare for a reader that has kept only the digest of its newest configuration. It also returns
-// the offered configurations after that one. A history that lacks it counts as parted if it has any recovery, because
-// the reader cannot tell whether its own history has that recovery too.
+// CompareNewest is like Compare for a reader that has kept only the digest of its newest configuration. It also
+// returns the offered configurations after that one. A history that lacks it counts as parted if it has any recovery,
+// because the reader cannot tell whether its own history has that recovery too.
 func CompareNewest(known digest.Digest, offered *governance.History) (Relation, []governance.Configuration) {
 	all := offered.Configurations
 	at := slices.IndexFunc(all, func(c governance.Configuration) bool { return c.Digest == known })

@@ -136,7 +136,8 @@ const (
 	pollTimeout = 10 * time.Second
 )
 
-// poll fetches the replicas' renewed certificates until ctx ends. They show whether the ledger is idle or out of reach.
+// poll fetches the replicas' renewed certificates until ctx ends. They show whether the ledger is idle or out of
+// reach.
 func (s *Service) poll(ctx context.Context) error {
 	if _, err := s.follower.Wait(ctx, 0); err != nil { // its saved state limits the configurations that are adopted
 		return ctx.Err()
