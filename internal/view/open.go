@@ -54,8 +54,8 @@ func (n *Network) choose(ctx context.Context, need Need, replicas []Replica) (*V
 	if len(replicas) == 0 {
 		return nil, errNoReplica
 	}
-	c := choice{network: n, need: need, before: n.knowledge()}
-	if len(replicas) == 1 {
+	c := choice{network: n, need: need, before: n.knowledge(), several: len(replicas) > 1}
+	if !c.several {
 		c.try(ctx, new(failover.Order), replicas)
 		return c.result()
 	}
@@ -91,6 +91,7 @@ type choice struct {
 	network *Network
 	need    Need
 	before  knowledge // concurrent calls may raise the floor during this one
+	several bool      // the caller gave more than one replica
 
 	best     *View // the best view that meets the need
 	rejected *View // for an audit: a replica whose certificate was rejected
@@ -114,6 +115,9 @@ func (c *choice) try(ctx context.Context, order *failover.Order, replicas []Repl
 		}
 		return err
 	})
+	if err != nil && len(replicas) == 1 && c.several {
+		err = replicas[0].named(err) // Try does that only for a longer list
+	}
 	c.failures = errors.Join(c.failures, err)
 }
 

@@ -201,8 +201,8 @@ func (l Ledger) viewConfig(networkID digest.Digest) (view.Config, error) {
 	}
 	listedID, _ := digest.ParseTyped(network.NetworkID) // zero until the network is founded
 	namesOtherNetwork := networkID != digest.Zero && networkID != listedID
-	namesOwnServer := l.Dir == "" && l.spki != "" // the default directory may be that of any network
-	if namesOtherNetwork || namesOwnServer && networkID == digest.Zero {
+	namesOnlyServer := l.Dir == "" && l.spki != "" && networkID == digest.Zero // it may belong to any network
+	if namesOtherNetwork || namesOnlyServer {
 		return config, nil
 	}
 
