@@ -27,7 +27,7 @@ import (
 
 func run(line string) (code int, output string) {
 	var out strings.Builder
-	code = command.Main(strings.Fields(line), strings.NewReader(""), &out, &out)
+	code = command.Main(withAnyAge(strings.Fields(line)), strings.NewReader(""), &out, &out)
 	return code, out.String()
 }
 

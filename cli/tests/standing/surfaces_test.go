@@ -70,6 +70,19 @@ func (s *served) watch() func(last bool) {
 // anyAge is a value of --stale that accepts the world's clock, which is in the past.
 const anyAge = "36500d"
 
+// withAnyAge adds --stale to a command line that is about the present.
+func withAnyAge(words []string) []string {
+	c, _, err := command.Tree().Find(words)
+	if err != nil || c.Flags().Lookup("stale") == nil {
+		return words
+	}
+	asksReplica := c.Flags().Lookup("today") == nil || slices.Contains(words, "--today")
+	if !asksReplica {
+		return words
+	}
+	return append(words, "--stale", anyAge)
+}
+
 // lacre runs a command against the replica, and returns its output. In the command, @ stands for the directory.
 func (s *served) lacre(format string, args ...any) (stdout, stderr string) {
 	s.TB.Helper()
@@ -78,13 +91,9 @@ func (s *served) lacre(format string, args ...any) (stdout, stderr string) {
 		line += " --trust " + s.path("trust")
 	}
 	line += s.moduleFlag(line)
-	asksToday := strings.HasPrefix(line, "receipt ") && strings.Contains(line, "--today")
-	if asksToday || strings.HasPrefix(line, "receipt renew ") {
-		line += " --stale " + anyAge
-	}
 	var out, said strings.Builder
 	words := append(strings.Fields(line), "--server", s.endpoint.Address, "--spki", s.endpoint.SPKI)
-	if code := command.Main(words, strings.NewReader(""), &out, &said); code > base.ExitUndecidable {
+	if code := command.Main(withAnyAge(words), strings.NewReader(""), &out, &said); code > base.ExitUndecidable {
 		s.TB.Fatalf("lacre %s: exit code %d: %s", line, code, said.String())
 	}
 	return out.String(), said.String()
@@ -236,8 +245,8 @@ func (s *served) notices(flags string, list ...*measurement) []noticeRow {
 	for _, m := range list {
 		lines = fmt.Appendf(lines, "%s,%d\n", m.meter, m.counter)
 	}
-	return each[noticeRow](s, "notice %s --url https://radar.example --out @/notices --stale %s %s",
-		s.write("list.csv", lines), anyAge, flags)
+	return each[noticeRow](s, "notice %s --url https://radar.example --out @/notices %s",
+		s.write("list.csv", lines), flags)
 }
 
 func (s *served) checkNotices() {
@@ -447,7 +456,8 @@ func (s *served) checkSite() {
 func (s *served) checkOffice() {
 	target, flags := new(base.Target), new(cobra.Command)
 	target.Flags(flags)
-	s.must(flags.ParseFlags([]string{"--server", s.endpoint.Address, "--spki", s.endpoint.SPKI}))
+	target.StaleFlag(flags, 0)
+	s.must(flags.ParseFlags([]string{"--server", s.endpoint.Address, "--spki", s.endpoint.SPKI, "--stale", anyAge}))
 	o, err := office.Listen(s.ctx, "", office.Config{Desk: *target.Desk(nil), Inbox: s.path("inbox"),
 		Trust: func(context.Context) (*trust.Bundle, error) { return trust.Parse(s.read("trust")) }})
 	s.must(err)
