@@ -121,6 +121,9 @@ func (s *Source) last(ctx context.Context) error {
 	return nil
 }
 
+// Certificate returns the certificate of the newest block. Open has not verified its signatures.
+func (s *Source) Certificate() []byte { return s.certificate }
+
 // Count returns the number of blocks, according to the newest header.
 func (s *Source) Count() uint64 { return s.blocks }
 

@@ -17,7 +17,7 @@ import (
 
 var errNoConfigurations = errors.New("no replica has proven the network's configurations")
 
-// Checkpoint is what one replica presents as its newest block.
+// Checkpoint describes the block that one replica presents as its newest.
 type Checkpoint struct {
 	Response    *ledgerv1.GetCheckpointResponse // nil if the replica did not answer; its height is not verified
 	Certificate *tlog.Certificate               // nil if there is no response, or it is malformed
@@ -88,6 +88,15 @@ func (k knowledge) judge(all []Checkpoint) {
 			all[i].AsOf, all[i].Err = k.date(c.Certificate)
 		}
 	}
+}
+
+// Date verifies the newest certificate of a copy that no replica serves, such as tiles, and returns its time.
+func Date(bundle *trust.Bundle, certificate []byte) (time.Time, error) {
+	c, err := tlog.ParseCertificate(certificate)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return knowledge{trust: bundle}.date(c)
 }
 
 // date verifies the certificate of a replica's newest block, and returns its time.

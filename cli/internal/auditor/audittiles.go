@@ -49,6 +49,7 @@ func (r *auditRun) overTiles(ctx context.Context, a *base.App, reader tiles.Read
 		return nil, err
 	}
 	o.Blocks = records.Count()
+	r.Audit().Trusting(o.Trust).DateCopy(records.Certificate(), o.Blocks-1)
 	o.Progress = func(p audit.Progress) { audited(min(p.Height+1, o.Blocks), o.Blocks) }
 	if r.Ledger == "" {
 		o.LedgerOnly = true

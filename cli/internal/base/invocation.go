@@ -4,13 +4,14 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/internal/view"
 )
 
-// invocation is what the copies of one command's Target share. A nil invocation remembers and prints nothing.
+// invocation is the state that the copies of one command's Target share. A nil invocation keeps and prints nothing.
 type invocation struct {
 	stderr func() io.Writer
 
@@ -39,8 +40,8 @@ func (i *invocation) network(endpoints []Endpoint, config view.Config) *view.Net
 	return i.networks[key]
 }
 
-// sayAsOf states the time of an old view, once for each command.
-func (i *invocation) sayAsOf(v *view.View) {
+// sayAsOf states the time and the newest block of an old source, once for each command.
+func (i *invocation) sayAsOf(asOf time.Time, height uint64) {
 	if i == nil {
 		return
 	}
@@ -52,5 +53,5 @@ func (i *invocation) sayAsOf(v *view.View) {
 	i.saidAsOf = true
 	//nolint:errcheck // as in App.Say.
 	fmt.Fprintf(i.stderr(), "as of %s (block %d): the source has no later certificate, so anything later is unknown\n",
-		notation.Second(v.Ledger.AsOfUnixNano), v.Ledger.Head.Height)
+		notation.Second(asOf.UnixNano()), height)
 }

@@ -148,9 +148,17 @@ func (l Ledger) open(ctx context.Context, network *view.Network, replicas ...vie
 	if report, ok := ctx.Value(oldViewKey{}).(func(time.Time)); ok {
 		report(v.AsOf())
 	} else {
-		l.run.sayAsOf(v)
+		l.run.sayAsOf(v.AsOf(), v.Ledger.Head.Height)
 	}
 	return v, nil
+}
+
+// DateCopy states the time of a copy of the ledger if its newest certificate is old. It ignores a certificate that the
+// trust bundle rejects, which the audit of the copy reports.
+func (l Ledger) DateCopy(certificate []byte, height uint64) {
+	if asOf, err := view.Date(l.trust, certificate); err == nil && !view.IsRecent(asOf) {
+		l.run.sayAsOf(asOf, height)
+	}
 }
 
 type oldViewKey struct{}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	"github.com/lacre-metrology/lacre/core/tlog"
@@ -98,6 +99,13 @@ func TestAuditOfTilesAsAnObserver(t *testing.T) {
 	}
 	if code, says := run(t, "audit", "--tiles", mirror, "--trust", trust); code != base.ExitOK {
 		t.Errorf("the copy: exit code %d\n%s", code, says)
+	}
+	asOf := "as of " + notation.Second(n.Newest().MedianTimeUnixNano())
+	for _, flags := range [][]string{nil, {"--resume", "--state", state}} {
+		args := append([]string{"audit", "--tiles", mirror, "--trust", trust}, flags...)
+		if _, says := run(t, args...); !strings.Contains(says, asOf) {
+			t.Errorf("an old copy, with %q: want %q\n%s", flags, asOf, says)
+		}
 	}
 	if code, says := run(t, "audit", "--tiles", server.URL, "--trust", trust); code != base.ExitFailed ||
 		!strings.Contains(says, "for observers alone") {
