@@ -26,7 +26,7 @@ type publishedDay struct {
 	closedBy state.BlockRef // only the height, the time, the size and the root
 }
 
-// publication is what Read must know about the days that its caller has stored.
+// publication describes the days that the caller of Read has stored.
 type publication struct {
 	origin string // the log's origin; empty if unknown
 	days   []publishedDay

@@ -52,7 +52,7 @@ type Config struct {
 	Known func() digest.Digest
 }
 
-// Network is what a reader has verified about a network. It is safe for concurrent use.
+// Network keeps the configurations that a reader has verified. It is safe for concurrent use.
 type Network struct {
 	config Config
 
