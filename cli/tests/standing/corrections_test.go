@@ -94,16 +94,33 @@ func (s *served) checkMeters() {
 			AsOf      string `json:"as_of"`
 			Site      *struct{ Name string }
 			Corrected bool
+			Periods   []struct{ Assessment receipt.Assessment }
 		}
+		// The page has the time of the newest certificate. Its assessments have that of the newest block, which may be
+		// earlier.
 		testwait.Until(s.TB, "the site to catch up", func() error {
 			ask(fmt.Sprintf("/api/meters/%s?at=%s", m.meter, at), "", &page)
-			return testwait.Want(page.AsOf == moment(s.Store.Head().BlockTimeUnixNano/1e9*1e9), "as of %s", page.AsOf)
+			if page.AsOf != moment(s.now()) {
+				return fmt.Errorf("the page is as of %s, want %s", page.AsOf, moment(s.now()))
+			}
+			if len(page.Periods) == 0 {
+				return nil
+			}
+			return s.checkAssessedAtHead(page.Periods[0].Assessment)
 		})
 		s.agree("whether the meter's page marks a correction", m, page.Corrected, listed.Corrected)
 		if page.Site != nil { // a household has none
 			s.agree("the site on the meter's page", m, page.Site.Name, listed.Site)
 		}
 	}
+}
+
+func TestAMeterPageIsDatedAfterThePauseThatEndsAHistory(t *testing.T) {
+	testtier.Integration(t)
+	s, m, check := fixed(t, "speed", always)
+	s.pass(m, 2)
+	s.wait(9)
+	check(true)
 }
 
 func TestACorrectionShowsWhileItsNewValuesAreScheduled(t *testing.T) {

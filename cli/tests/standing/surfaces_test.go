@@ -445,11 +445,16 @@ func (s *served) checkSite() {
 		}
 		testwait.Until(s.TB, "the site to catch up", func() error {
 			ask(fmt.Sprintf("/api/meters/%s?at=%s", m.meter, moment(m.captured)), "", &meter)
-			asOf, _ := time.Parse(time.RFC3339Nano, meter.Periods[0].Assessment.AsOf)
-			return testwait.Want(asOf.IsZero() || asOf.UnixNano() == s.Store.Head().BlockTimeUnixNano, "as of %v", asOf)
+			return s.checkAssessedAtHead(meter.Periods[0].Assessment)
 		})
 		s.agree("meter page", m, answerOf(&meter.Periods[0].Assessment, nil).objections, want.objections)
 	}
+}
+
+// checkAssessedAtHead returns an error if an assessment states another time than that of the newest block.
+func (s *served) checkAssessedAtHead(a receipt.Assessment) error {
+	asOf, _ := time.Parse(time.RFC3339Nano, a.AsOf)
+	return testwait.Want(asOf.IsZero() || asOf.UnixNano() == s.Store.Head().BlockTimeUnixNano, "as of %v", asOf)
 }
 
 // checkOffice compares the office's table of affected measurements.
