@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -70,9 +71,17 @@ func (s *served) watch() func(last bool) {
 // anyAge is a value of --stale that accepts the world's clock, which is in the past.
 const anyAge = "36500d"
 
+// The tests share one tree of commands, because cobra never frees a tree whose flags have completions.
+var (
+	commandTree   = command.Tree()
+	commandTreeMu sync.Mutex // Find changes the commands' flag sets
+)
+
 // withAnyAge adds --stale to a command line that is about the present.
 func withAnyAge(words []string) []string {
-	c, _, err := command.Tree().Find(words)
+	commandTreeMu.Lock()
+	defer commandTreeMu.Unlock()
+	c, _, err := commandTree.Find(words)
 	if err != nil || c.Flags().Lookup("stale") == nil {
 		return words
 	}
