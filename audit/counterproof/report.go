@@ -112,7 +112,9 @@ func (t *tally) add(j job, found abi.Output, schema *approval.Schema) {
 	t.Compared++
 	t.recorded[Module{j.terms.ModuleName, j.terms.ModuleVersion, j.terms.Module.String()}] = true
 	c := Case{Meter: j.Sample.MeterID, Counter: j.Sample.Counter, index: j.index}
-	switch measured, again := j.Result.Code == abi.CodeValid, found.Code == abi.CodeValid; {
+	recordedCode := j.terms.Schema.Judge(j.Result).Code
+	found = schema.Judge(found)
+	switch measured, again := recordedCode == abi.CodeValid, found.Code == abi.CodeValid; {
 	case !measured && !again:
 		t.Same++
 		return
@@ -122,7 +124,7 @@ func (t *tally) add(j job, found abi.Output, schema *approval.Schema) {
 		c.Kind, c.Reason = RefusedHere, schema.CodeName(found.Code)
 	case !measured && again:
 		t.RefusedThere++
-		c.Kind, c.Reason = RefusedThere, j.terms.Schema.CodeName(j.Result.Code)
+		c.Kind, c.Reason = RefusedThere, j.terms.Schema.CodeName(recordedCode)
 	default:
 		difference := found.Values[0] - j.Result.Values[0]
 		if difference == 0 {
@@ -151,7 +153,7 @@ func first(cases []Case) []Case {
 	return cases[:min(len(cases), MaxCases)]
 }
 
-// uncertainty returns the expanded uncertainty of the measured value, or 0 if the module
+// uncertainty returns the expanded uncertainty of the measured value in that value's steps, or 0 if the module
 // states none.
 func uncertainty(s *approval.Schema, result abi.Output) float64 {
 	values := s.Measured(result)
@@ -159,7 +161,7 @@ func uncertainty(s *approval.Schema, result abi.Output) float64 {
 	if !ok {
 		return 0
 	}
-	return float64(u.Number)
+	return float64(u.Number) * math.Pow10(u.Scale-values[0].Scale)
 }
 
 func (t *tally) report(schema *approval.Schema) *Report {

@@ -352,6 +352,9 @@ func (c *collector) row(id string, end int64) (*Meter, error) {
 
 // reason returns the name that the module's approval gives to a refusal code.
 func (c *collector) reason(of refusal) (string, error) {
+	if of.code == approval.CodeInvalidResult {
+		return approval.InvalidResult, nil
+	}
 	known, err := state.GetAlgorithm(c.view, of.module)
 	if err != nil || known == nil {
 		return "", err

@@ -74,8 +74,10 @@ func (c *collector) recount(b *audit.Block) error {
 
 func (c *collector) tally(m *receipt.Measurement, index uint64) error {
 	id := m.Sample.MeterID
-	return c.meters[id].tally.Add(&c.known, id, objections.KindOf(m),
-		receipt.CaseOf(m, index, c.known.Values(m.Approval)))
+	schema := c.known.Schema(m.Approval)
+	kind := objections.KindOf(m)
+	kind.Code = schema.Judge(m.Result).Code
+	return c.meters[id].tally.Add(&c.known, id, kind, receipt.CaseOf(m, index, c.known.Values(m.Approval)))
 }
 
 // count fills in a meter's counts, and returns its refusals.

@@ -111,7 +111,7 @@ func (l *language) name(field string) string {
 
 // refusal returns the explanation of a result code's name, or "" if its meaning is unknown.
 func (l *language) refusal(name string) string {
-	if l.foreign && name != "VALID" && name != "EXECUTION_FAILED" {
+	if l.foreign && name != "VALID" && name != "EXECUTION_FAILED" && name != "INVALID_RESULT" {
 		return ""
 	}
 	return l.word("refusal."+name, "")

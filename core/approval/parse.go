@@ -3,7 +3,6 @@ package approval
 import (
 	"fmt"
 	"math/big"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -17,23 +16,6 @@ var quantity = pattern.Lazy{
 
 // reciprocal matches "1/K" as people also write it: "/K", "K-1", "K^-1" and "K⁻¹".
 var reciprocal = pattern.Lazy{Text: `^(?:1?\s*/\s*(.+)|(\pL+)(?:\^?-1|⁻¹))$`}
-
-// readable lists the units that equal another unit times a power of ten but are not written with an SI prefix.
-var readable = map[string]struct {
-	of    string
-	power int
-}{
-	"t": {"g", 6}, "l": {"L", 0}, "m3": {"L", 3}, "m³": {"L", 3}, "dm3": {"L", 0}, "cm3": {"L", -3}, "cm³": {"L", -3},
-	"%": {"1", -2}, "permille": {"1", -3}, "‰": {"1", -3}, "ppm": {"1", -6},
-}
-
-// siPrefixes maps prefixes to powers of ten. Each may precede any of siUnits (the SI brochure, tables 4 to 8).
-var (
-	siPrefixes = map[string]int{"G": 9, "M": 6, "k": 3, "h": 2, "d": -1, "c": -2, "m": -3, "u": -6, "µ": -6, "μ": -6,
-		"n": -9}
-	siUnits = []string{"m", "g", "s", "A", "K", "mol", "cd", "Hz", "N", "Pa", "J", "W", "C", "V", "F", "Ohm", "Ω", "S",
-		"T", "lx", "Bq", "Gy", "Sv", "L", "l", "Wh", "VA", "var", "varh", "VAh", "Ah", "bar"}
-)
 
 // Parse converts a quantity to a whole number of the field's steps, without rounding. For example, "2.5 m" is 2500000
 // if the field's unit is um. The text must include a unit unless the field has no unit.
@@ -90,38 +72,17 @@ func (f Field) Parse(text string) (int64, error) {
 // convert returns the power of ten that converts between two units of the same quantity. A number without a unit is
 // not accepted as a percentage.
 func convert(from, to string) (power int, known bool) {
-	a, powerA := base(from)
-	b, powerB := base(to)
+	a, powerA := baseUnit(withoutReciprocal(from))
+	b, powerB := baseUnit(withoutReciprocal(to))
 	return powerA - powerB, a == b && (from != "1" || to == "1" || to == "")
 }
 
-// base splits a unit into its base unit and a power of ten.
-func base(unit string) (of string, power int) {
-	if r, ok := readable[unit]; ok {
-		return r.of, r.power
-	}
+// withoutReciprocal writes a reciprocal unit with a slash, as in "1/K".
+func withoutReciprocal(unit string) string {
 	if part := reciprocal.Match(unit); part != nil {
-		return "1/" + part[1] + part[2], 0
+		return "1/" + part[1] + part[2]
 	}
-	if above, below, ok := strings.Cut(unit, "/"); ok {
-		of, power = base(above)
-		return of + "/" + below, power
-	}
-	if unit == "" {
-		unit = "1"
-	}
-	if slices.Contains(siUnits, unit) {
-		return unit, 0
-	}
-	for prefix, power := range siPrefixes {
-		if rest, ok := strings.CutPrefix(unit, prefix); ok && slices.Contains(siUnits, rest) {
-			if rest == "l" {
-				rest = "L" // "l" and "L" both mean the litre
-			}
-			return rest, power
-		}
-	}
-	return unit, 0
+	return unit
 }
 
 func (f Field) example() string { return f.Value(2500).Readable() }

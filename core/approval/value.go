@@ -55,21 +55,6 @@ func (s *Schema) Measured(result abi.Output) []Value {
 	return Values(s.Values, result.Values)
 }
 
-// UncertaintySuffix is the name suffix of a value that gives the expanded uncertainty (k = 2) of another value. The
-// two values have the same unit and scale.
-const UncertaintySuffix = "_expanded_uncertainty"
-
-// Uncertainty finds, among a result's values, the expanded uncertainty of the given value.
-func Uncertainty(values []Value, of Value) (Value, bool) {
-	for _, v := range values {
-		name, isUncertainty := strings.CutSuffix(v.Name, UncertaintySuffix)
-		if isUncertainty && name == of.Name && v.Unit == of.Unit && v.Scale == of.Scale {
-			return v, true
-		}
-	}
-	return Value{}, false
-}
-
 func (v Value) isBits() bool { return v.Unit == schema.Bits && v.Scale == 0 }
 
 func (v Value) isOBIS() bool { return v.Unit == schema.OBIS && v.Scale == 0 }
@@ -99,14 +84,16 @@ func obis(n int64) string {
 	return fmt.Sprintf("%02X-%02X:%02X.%02X.%02X*%02X", uint64(n)>>40, n>>32&255, n>>24&255, n>>16&255, n>>8&255, n&255)
 }
 
-// CodeName returns the name of a result's code: VALID, EXECUTION_FAILED, or that of the schema's refusal. If s is
-// nil, a refusal is named by its number.
+// CodeName returns the name of a result's code: VALID, EXECUTION_FAILED, INVALID_RESULT, or that of the schema's
+// refusal. If s is nil, a refusal is named by its number.
 func (s *Schema) CodeName(code uint32) string {
 	switch code {
 	case abi.CodeValid:
 		return "VALID"
 	case abi.CodeExecutionFailed:
 		return "EXECUTION_FAILED"
+	case CodeInvalidResult:
+		return InvalidResult
 	}
 	if s != nil {
 		for _, refusal := range s.Refusals {

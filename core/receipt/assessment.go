@@ -6,6 +6,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
+	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/tlog"
 )
 
@@ -16,7 +17,7 @@ type Outcome string
 const (
 	OutcomeForged       Outcome = "forged"       // a check of the record fails
 	OutcomeUncheckable  Outcome = "uncheckable"  // an input that a check needs is missing
-	OutcomeRefused      Outcome = "refused"      // the module gave no value
+	OutcomeRefused      Outcome = "refused"      // the module gave no value, or an invalid result
 	OutcomeLate         Outcome = "late"         // recorded after the lateness bound
 	OutcomeCanary       Outcome = "canary"       // a notified body has revealed it as a test signal
 	OutcomeContested    Outcome = "contested"    // a statement objects to the value
@@ -249,6 +250,9 @@ func (a *Assessment) Line(o Outcome, zone *time.Location) string {
 	case OutcomeUncheckable:
 		return "This record cannot be checked" + because(a.Problem)
 	case OutcomeRefused:
+		if a.Refusal == approval.InvalidResult {
+			return "No value: the software's result is impossible"
+		}
 		return "No value: the software refused to measure (" + words(a.Refusal, "") + ")"
 	case OutcomeLate:
 		return "No legal effect: the measurement arrived after the deadline"

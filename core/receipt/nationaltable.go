@@ -2,6 +2,7 @@ package receipt
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
@@ -111,8 +112,8 @@ type Table struct {
 	ReplacedFrom string `json:"replacedFrom,omitempty"`
 }
 
-// considered applies the national table to a measurement. A bare receipt, a refusal and a late measurement have no
-// considered value.
+// considered applies the national table to a measurement. A bare receipt, a refusal, an invalid result and a late
+// measurement have no considered value.
 func considered(r *Measurement, c *Contents) (out Considered) {
 	if t := c.Table; t != nil {
 		out.rules = t
@@ -126,7 +127,10 @@ func considered(r *Measurement, c *Contents) (out Considered) {
 			out.Table.ReplacedFrom = replacedFrom(c.Register, t)
 		}
 	}
+	invalid := schemaOf(c.Approval).WhyInvalid(r.Result)
 	switch {
+	case invalid != "":
+		out.Why = "the algorithm's result is invalid: " + invalid
 	case r.Result.Code != abi.CodeValid:
 		out.Why = "the algorithm refused to measure: " + schemaOf(c.Approval).CodeName(r.Result.Code)
 	case r.Message.GetDisposition() != recordv1.Disposition_DISPOSITION_ON_TIME:
@@ -166,12 +170,12 @@ func replacedFrom(register state.View, t *recordv1.NationalTable) string {
 }
 
 // fill computes the considered value. It sets out.Why if the schema lacks the value that the table applies to, or if
-// deducting the permissible error would not cover the value's uncertainty.
+// it is not certain that deducting the permissible error covers the value's uncertainty. The result must be valid.
 func (out *Considered) fill(result abi.Output, schema *approval.Schema, t *recordv1.NationalTable) {
 	scale := int(t.GetScale())
 	value := func(name string) (int64, bool) {
 		for i, f := range schema.Values {
-			if f.Name == name && f.Unit == t.GetUnit() && f.Scale == scale && i < len(result.Values) {
+			if f.Name == name && f.Unit == t.GetUnit() && f.Scale == scale {
 				return result.Values[i], true
 			}
 		}
@@ -185,11 +189,13 @@ func (out *Considered) fill(result abi.Output, schema *approval.Schema, t *recor
 		return
 	}
 	out.Measured = approval.Decimal(measured, scale)
-	uncertainty, stated := value(name + approval.UncertaintySuffix)
-	if stated {
-		out.Uncertainty = approval.Decimal(uncertainty, scale)
-	}
+	field := approval.Field{Name: name, Unit: t.GetUnit(), Scale: scale}
+	uncertainty, stated := approval.Uncertainty(schema.Measured(result), field.Value(measured))
+	out.Uncertainty = uncertainty.Text
 	out.Spread = spread(value, name, scale)
+	if measured < 0 { // no table is meant for a negative quantity, even if it deducts nothing
+		out.tolerance = toleranceUnfit
+	}
 
 	c, err := forensic.Consider(t, measured)
 	if err != nil {
@@ -202,14 +208,19 @@ func (out *Considered) fill(result abi.Output, schema *approval.Schema, t *recor
 	out.ErrorOnlyStated = t.GetErrorOnlyStated()
 	out.PermissibleError = ShortDecimal(c.ErrorMillionths, scale-6)
 
-	// The uncertainty is an integer, so the comparison is exact although the division rounds down.
-	if !out.ErrorOnlyStated && uncertainty > c.ErrorMillionths/1_000_000 {
+	switch {
+	case out.ErrorOnlyStated:
+	case !stated && slices.ContainsFunc(schema.Values, approval.Field.MentionsUncertainty):
+		out.Why = fmt.Sprintf("the algorithm states an uncertainty, but no %s%s in %s that could be compared with "+
+			"the permissible error", name, approval.UncertaintySuffix, out.Unit)
+		return
+	case stated && uncertainty.Exceeds(c.ErrorMillionths, scale-6):
 		out.Why = fmt.Sprintf("the measurement is too uncertain: its uncertainty of %s exceeds the permissible "+
 			"error of %s", quantity(out.Uncertainty, out.Unit), quantity(out.PermissibleError, out.Unit))
 		out.tolerance = toleranceExceeded
 		return
 	}
-	considered := approval.Field{Name: name, Unit: t.GetUnit(), Scale: scale}.Value(c.Value)
+	considered := field.Value(c.Value)
 	out.Considered, out.value = considered.Text, &considered
 }
 

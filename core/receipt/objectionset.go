@@ -25,7 +25,8 @@ type Case struct {
 func CaseOf(m *Measurement, index uint64, fields []approval.Field) Case {
 	c := Case{Index: index, Captured: m.Sample.CapturedAtUnixNano, Counter: m.Sample.Counter,
 		RawDigest: m.Sample.RawDigest}
-	c.Period, _ = PeriodOf(fields, m.Result, c.Captured)
+	names := approval.Schema{Values: fields}
+	c.Period, _ = PeriodOf(fields, names.Judge(m.Result), c.Captured)
 	return c
 }
 

@@ -124,7 +124,7 @@ func describePeriod(m *Measurement, names *approval.Schema) *Period {
 	if names == nil {
 		return nil
 	}
-	switch period, has := PeriodOf(names.Values, m.Result, m.Sample.CapturedAtUnixNano); {
+	switch period, has := PeriodOf(names.Values, names.Judge(m.Result), m.Sample.CapturedAtUnixNano); {
 	case !has:
 		return nil
 	case period.Empty():

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -155,9 +154,12 @@ func (k *Known) Read(m *Measurement, index uint64) (*Reading, error) {
 
 // reading interprets the measurement at index. whole reports whether c has every statement that concerns it.
 func (c *read) reading(m *Measurement, index uint64, report *Report, whole bool) *Reading {
-	measured := c.Approval.Schema.Measured(m.Result)
+	s := &Summary{Disposition: dispositionOf(m), ClockSync: words(m.Sample.ClockSync.String(), "CLOCK_SYNC_"),
+		StatusFlags: m.Sample.StatusFlags}
+	s.setResult(m, &c.Approval.Schema)
+	measured := s.Measured
 	reading := &Reading{
-		Code: m.Result.Code, CodeName: c.Approval.Schema.CodeName(m.Result.Code), Refused: m.Result.Code != abi.CodeValid,
+		Code: s.Code, CodeName: s.CodeName, Refused: s.Refused,
 		Late:     m.Message.GetDisposition() == recordv1.Disposition_DISPOSITION_LATE,
 		Measured: make([]Measured, len(measured)), Considered: considered(m, c.Contents), Fields: c.Approval.Schema.Values,
 	}
@@ -173,10 +175,7 @@ func (c *read) reading(m *Measurement, index uint64, report *Report, whole bool)
 		standing.Checkpoint = timeText(c.Lives.KnownUnixNano)
 		standing.object(c.objections.To(CaseOf(m, index, reading.Fields))...)
 	}
-	s := &Summary{Refused: reading.Refused, CodeName: reading.CodeName, Measured: measured, Standing: standing,
-		Period:      describePeriod(m, &c.Approval.Schema),
-		Disposition: dispositionOf(m),
-		ClockSync:   words(m.Sample.ClockSync.String(), "CLOCK_SYNC_"), StatusFlags: m.Sample.StatusFlags}
+	s.Standing = standing
 	// Below record version 5, a list relies on the replica's word that no version of the table was in force.
 	if !reading.StandingUnknown && reading.Considered.tolerance == toleranceUnproven {
 		reading.Considered.absent = c.Parameters.NationalTable

@@ -57,9 +57,10 @@ func (v Verifier) recalculate(c *Contents, lives *Lives) (*Recalculated, error) 
 		return nil, err
 	}
 	schema := &c.Approval.Schema
+	code := schema.Judge(result).Code
 	r := &Recalculated{
 		Version: p.Version, Parameters: approval.Values(schema.Parameters, p.Values),
-		Code: result.Code, CodeName: schema.CodeName(result.Code), Measured: schema.Measured(result),
+		Code: code, CodeName: schema.CodeName(code), Measured: schema.Measured(result),
 	}
 	table, proven := lives.table(p.NationalTable)
 	if !proven && p.NationalTable == c.Table.GetTableId() {

@@ -21,7 +21,7 @@ type Summary struct {
 	StatusFlags uint32  `json:"statusFlags"`
 	Bounds      Bounds  `json:"bounds"`
 	Site        *Site   `json:"site,omitempty"` // set if the registration was verified
-	Code        uint32  `json:"code"`
+	Code        uint32  `json:"code"`           // see approval.Schema.Judge
 	CodeName    string  `json:"codeName"`
 	Measured    []Value `json:"measured"` // measured values; only diagnostic values if Refused is set
 	Refused     bool    `json:"refused"`  // the module gave no measured value
@@ -136,12 +136,9 @@ func Describe(r *Receipt, contents *Contents) Summary {
 	}
 	s := r.Sample
 	checkpoint := r.Proof.Certificate.Checkpoint
-	names := schemaOf(contents.Approval)
 	summary := Summary{
 		Meter: s.MeterID, Counter: s.Counter, CapturedAt: timeText(s.CapturedAtUnixNano),
 		ClockSync: words(s.ClockSync.String(), "CLOCK_SYNC_"), StatusFlags: s.StatusFlags,
-		Code: r.Result.Code, CodeName: names.CodeName(r.Result.Code), Refused: r.Result.Code != abi.CodeValid,
-		Measured: names.Measured(r.Result), Period: describePeriod(r.Measurement, names),
 		Ledger: Position{
 			Origin: checkpoint.Origin, Index: r.Proof.Index, TreeSize: checkpoint.Size, Root: checkpoint.Root,
 			Cosigned: timeText(r.Proof.Certificate.MedianTimeUnixNano()),
@@ -163,6 +160,7 @@ func Describe(r *Receipt, contents *Contents) Summary {
 			"Conformity: no legal requirement is claimed to be met; that is for the competent authority to judge.",
 		},
 	}
+	summary.setResult(r.Measurement, schemaOf(contents.Approval))
 	for _, e := range s.Evidence {
 		summary.Digests.Evidence = append(summary.Digests.Evidence, Evidence(e))
 	}
@@ -196,6 +194,15 @@ func Describe(r *Receipt, contents *Contents) Summary {
 	summary.Standing = standing(r, contents)
 	summary.imported()
 	return summary
+}
+
+// setResult fills in the fields that describe m's result, as the schema judges it. The schema may be nil.
+func (s *Summary) setResult(m *Measurement, names *approval.Schema) {
+	s.Code = names.Judge(m.Result).Code
+	s.CodeName = names.CodeName(s.Code)
+	s.Refused = s.Code != abi.CodeValid
+	s.Measured = names.Measured(m.Result)
+	s.Period = describePeriod(m, names)
 }
 
 func siteOf(place *recordv1.Site) *Site {
@@ -234,10 +241,8 @@ func bounds(r *Receipt, c *Contents) Bounds {
 // Name applies a schema's names and units to the result of a bare receipt, which has no approval. origin describes the
 // source of the schema. It is empty if the schema comes from the approval that the record names.
 func (s *Summary) Name(r *Receipt, names *approval.Schema, origin string) {
-	s.Measured = names.Measured(r.Result)
-	s.CodeName = names.CodeName(r.Result.Code)
+	s.setResult(r.Measurement, names)
 	s.NamesFrom = origin
-	s.Period = describePeriod(r.Measurement, names)
 	s.Considered = considered(r.Measurement, &Contents{Approval: &approval.Approval{Schema: *names}})
 	s.imported()
 }

@@ -16,10 +16,14 @@ import (
 
 // readSpeed interprets a speed and its uncertainty, both in 10^-3 km/h, under a table that may be nil.
 func readSpeed(table *recordv1.NationalTable, speed, uncertainty int64) receipt.Reading {
-	m := &receipt.Measurement{Result: abi.Output{Values: []int64{speed, uncertainty}}, Claim: new(claim.Claim),
+	return readResult(table, []approval.Field{speedField, speedUncertainty("km/h", -3)}, speed, uncertainty)
+}
+
+// readResult interprets the values of a module with the given fields, under a table that may be nil.
+func readResult(table *recordv1.NationalTable, fields []approval.Field, values ...int64) receipt.Reading {
+	m := &receipt.Measurement{Result: abi.Output{Values: values}, Claim: new(claim.Claim),
 		Sample: new(sample.Sample), Message: &recordv1.Measurement{Disposition: recordv1.Disposition_DISPOSITION_ON_TIME}}
-	schema := approval.Schema{Values: []approval.Field{{Name: "speed", Unit: "km/h", Scale: -3},
-		{Name: "speed" + approval.UncertaintySuffix, Unit: "km/h", Scale: -3}}}
+	schema := approval.Schema{Values: fields}
 	s := receipt.Describe(&receipt.Receipt{Measurement: m, Proof: &tlog.Proof{Certificate: new(tlog.Certificate)}},
 		&receipt.Contents{Parameters: &claim.Parameters{NationalTable: table.GetTableId()},
 			Approval: &approval.Approval{Schema: schema}, Table: table})

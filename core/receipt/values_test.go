@@ -67,6 +67,7 @@ func TestWordingOfValues(t *testing.T) {
 	for _, n := range []int64{-1, 4, math.MaxInt64} {
 		show("two independent values", nil, usual, speed("_leading", -1), speed("_trailing", n))
 	}
+	show("independent values far apart", nil, usual, speed("_leading", -2), speed("_trailing", math.MaxInt64-1))
 	show("late", func(c *receipt.Contents) { c.Receipt.Message.Disposition = recordv1.Disposition_DISPOSITION_LATE },
 		usual)
 	show("error flags", func(c *receipt.Contents) { c.Receipt.Sample.StatusFlags = 2 }, usual)

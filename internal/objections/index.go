@@ -247,6 +247,14 @@ func (x *Index) Set(meter string, module digest.Digest) (*receipt.ObjectionSet, 
 // Values returns the description of a module's values in an approval.
 func (x *Index) Values(approval digest.Digest) []approval.Field { return x.schemas[approval] }
 
+// Schema returns the values of an approval's schema, or nil if the approval is not known.
+func (x *Index) Schema(statement digest.Digest) *approval.Schema {
+	if values := x.Values(statement); values != nil {
+		return &approval.Schema{Values: values}
+	}
+	return nil
+}
+
 // Site returns the site of a meter's parameters, as corrected.
 func (x *Index) Site(meter string, p *claim.Parameters) (*recordv1.Site, error) {
 	l := x.meter(meter)

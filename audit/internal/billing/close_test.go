@@ -462,7 +462,7 @@ func TestStraddlingIntervalsAreBilledOnceAndNamed(t *testing.T) {
 
 func TestImpossibleBillsAreErrors(t *testing.T) {
 	huge := hours("a", 0, 1)
-	huge[0].Result.Values[interval.ValueImports] = math.MaxInt64
+	huge[0].Result.Values[interval.ValueImports] = math.MaxInt64 - 1 // the highest int64 is no value at all
 	for want, c := range map[string]struct {
 		o    Options
 		list []*receipt.Measurement

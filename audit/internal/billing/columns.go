@@ -152,6 +152,7 @@ func (l *Layout) scaleTo(target *Layout) error {
 		}
 		converted.valueAt[i] = l.valueAt[at]
 		converted.uncertaintyAt[i] = l.uncertaintyAt[at]
+		converted.uncertaintyPower[i] = l.uncertaintyPower[at]
 		converted.factor[i] = int64(math.Pow10(power))
 	}
 	*l = converted

@@ -21,6 +21,10 @@ type Layout struct {
 	valueAt       positions        // for sessions, these are indices in account.Session.Readings
 	uncertaintyAt positions        // may be notStated
 	factor        pair             // multiplies a result's values to give them the scales of fields
+
+	schema *approval.Schema // judges the results; may be nil
+	// uncertaintyPower has, for each column, the power of ten that gives an uncertainty the scale of its value.
+	uncertaintyPower [maxColumns]int
 }
 
 // positions holds, for each column, an index in the values of a result.
@@ -32,7 +36,7 @@ const notStated = -1
 // LayoutOf returns the layout for a module whose results have the given fields. It selects the values in names, or all
 // energies if names is empty. builtIn is the module's instrument, or nil if the module is not built in.
 func LayoutOf(fields []approval.Field, builtIn *instrument.Instrument, names []string) (*Layout, error) {
-	l := &Layout{factor: pair{1, 1}}
+	l := &Layout{factor: pair{1, 1}, schema: &approval.Schema{Values: fields}}
 	if builtIn != nil {
 		l.intervals = builtIn.Intervals
 		l.sessions = builtIn.Session != nil
@@ -59,7 +63,7 @@ func LayoutOf(fields []approval.Field, builtIn *instrument.Instrument, names []s
 		l.fields = append(l.fields, f)
 		if column < maxColumns { // any further fields are collected only for the error
 			l.valueAt[column] = index
-			l.uncertaintyAt[column] = findUncertainty(fields, f)
+			l.uncertaintyAt[column], l.uncertaintyPower[column] = findUncertainty(fields, f)
 		}
 	}
 
@@ -81,15 +85,15 @@ func isSelected(f approval.Field, names []string) bool {
 	return strings.HasSuffix(f.Unit, "Wh") || strings.HasSuffix(f.Unit, "J")
 }
 
-// findUncertainty returns the index of the field that has the uncertainty of value, in the same unit and scale. It
-// returns notStated if there is none.
-func findUncertainty(fields []approval.Field, value approval.Field) int {
-	for index, f := range fields {
-		if f.Name == value.Name+approval.UncertaintySuffix && f.Unit == value.Unit && f.Scale == value.Scale {
-			return index
-		}
+// findUncertainty returns the index of the field that has the uncertainty of value, and the power of ten that gives it
+// the unit and scale of value. The index is notStated if there is no such field.
+func findUncertainty(fields []approval.Field, value approval.Field) (index, power int) {
+	u, stated := approval.Uncertainty(approval.Values(fields, make([]int64, len(fields))), value.Value(0))
+	if !stated {
+		return notStated, 0
 	}
-	return notStated
+	index = slices.IndexFunc(fields, func(f approval.Field) bool { return f.Name == u.Name })
+	return index, u.Scale - value.Scale
 }
 
 // NoRegisterError indicates that a meter measures no energy, or lacks one of the requested values.

@@ -1,6 +1,7 @@
 package billing
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"strings"
@@ -19,10 +20,12 @@ func TestALayoutSelectsTheValuesOfAnyModule(t *testing.T) {
 		values []int64
 		want   string // the amounts and the uncertainties, or the error
 	}{
-		{"", []int64{1, 2, 3, 4, 5, 6}, "[[2 3]] [0 0]"},
+		{"", []int64{1, 2, 3, 4, 5000, 61}, "[[2 3]] [5 7]"}, // 6.1 Wh is rounded up
 		{"volume", []int64{1, 2, 3, 4, 5, 6}, "[[1 0]] [4 0]"},
-		{"work work", []int64{1, 2, 3}, "[[3 0]] [0 0]"},
-		{"work", []int64{1, 2}, "has no work"},
+		{"work work", []int64{1, 2, 3, 0, 0, 0}, "[[3 0]] [0 0]"},
+		{"work", []int64{1, 2}, "its result is malformed"},
+		{"work", []int64{1, 2, math.MaxInt64, 4, 5, 6}, "its result is malformed"},
+		{"work", []int64{1, 2, 3, 4, 5, -6}, "its result is malformed"},
 		{"work mass", nil, "values volume, heat, work"},
 		{"volume heat work", nil, "at most two values"},
 	} {
@@ -33,9 +36,27 @@ func TestALayoutSelectsTheValuesOfAnyModule(t *testing.T) {
 		if err == nil {
 			err = l.read(m, "", nil, &s)
 		}
-		if got := fmt.Sprint(s.amounts, s.uncertainty, err); !strings.Contains(got, c.want) {
+		if got := fmt.Sprint(s.amounts, s.uncertainty, s.whyUnbillable, err); !strings.Contains(got, c.want) {
 			t.Errorf("%q: got %s, want %s", c.names, got, c.want)
 		}
+	}
+}
+
+func TestACoarserUncertaintyIsConverted(t *testing.T) {
+	l, err := LayoutOf([]approval.Field{{Name: "work", Unit: "Wh"},
+		{Name: "work" + approval.UncertaintySuffix, Unit: "kWh", Scale: -1}}, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var s sample
+	m := window("a", 1, at(0), time.Second)
+	m.Result.Values = []int64{9000, 3}
+	if err := l.read(m, "", nil, &s); err != nil || s.uncertainty[0] != 300 {
+		t.Errorf("got %d Wh and %v, want 300 Wh", s.uncertainty[0], err)
+	}
+	m.Result.Values[1] = math.MaxInt64 / 99
+	if err := l.read(m, "", nil, &s); !errors.Is(err, errTooLarge) {
+		t.Errorf("got %v, want %v", err, errTooLarge)
 	}
 }
 

@@ -3,6 +3,7 @@ package billing
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/interval"
@@ -55,6 +56,8 @@ func (l *Layout) read(m *receipt.Measurement, codeName string, assessment *recei
 	switch {
 	case m.Result.Code != interval.Valid: // that code is the same for all modules
 		s.reject("refused: " + codeName)
+	case l.schema.WhyInvalid(m.Result) != "":
+		s.reject("its result is malformed")
 	case isLate(m):
 		s.reject("recorded too late to count")
 	case assessment != nil && assessment.Applies(receipt.OutcomeCanary):
@@ -79,7 +82,7 @@ func (l *Layout) read(m *receipt.Measurement, codeName string, assessment *recei
 	if err != nil {
 		return err
 	}
-	s.uncertainty, err = l.pick(m, l.uncertaintyAt)
+	s.uncertainty, err = l.pickUncertainties(m)
 	return err
 }
 
@@ -212,6 +215,27 @@ func (l *Layout) pick(m *receipt.Measurement, indices positions) (pair, error) {
 			return pair{}, errTooLarge
 		}
 		picked[column] = converted
+	}
+	return picked, nil
+}
+
+// pickUncertainties returns the uncertainties of m in the bill's scales. One in a finer scale is rounded up.
+func (l *Layout) pickUncertainties(m *receipt.Measurement) (pair, error) {
+	picked, err := l.pick(m, l.uncertaintyAt)
+	if err != nil {
+		return pair{}, err
+	}
+	for column, power := range l.uncertaintyPower {
+		u := &picked[column]
+		for ; power > 0; power-- {
+			if *u > math.MaxInt64/10 {
+				return pair{}, errTooLarge
+			}
+			*u *= 10
+		}
+		for ; power < 0 && *u > 0; power++ {
+			*u = (*u-1)/10 + 1
+		}
 	}
 	return picked, nil
 }

@@ -239,10 +239,11 @@ func tooUncertain(table *recordv1.NationalTable, s ranges.Setting) string {
 
 	uncertainty, stated := approval.Uncertainty(values, values[at])
 	considered, err := forensic.Consider(table, values[at].Number)
-	if !stated || err != nil || uncertainty.Number <= considered.ErrorMillionths/1_000_000 {
+	errorScale := values[at].Scale - 6
+	if !stated || err != nil || !uncertainty.Exceeds(considered.ErrorMillionths, errorScale) {
 		return ""
 	}
-	permissible := receipt.ShortDecimal(considered.ErrorMillionths, uncertainty.Scale-6) + " " + uncertainty.Unit
+	permissible := receipt.ShortDecimal(considered.ErrorMillionths, errorScale) + " " + uncertainty.Unit
 	return fmt.Sprintf("a simulated measurement of %s is uncertain by %s, but the permissible error of table %s is only "+
 		"%s, so it has no considered value: are the parameters' uncertainties and their units right?",
 		values[at].Readable(), uncertainty.Readable(), table.GetTableId(), permissible)

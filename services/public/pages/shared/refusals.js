@@ -42,6 +42,7 @@ lacre.refusalWords = lacre.words({
     REGISTER_RANGE: "the meter's reading is impossibly large",
     POWER_RANGE: "an interval has more energy than the meter can carry",
     EXECUTION_FAILED: "the software did not finish the calculation",
+    INVALID_RESULT: "the software's result is impossible",
   },
   "pt-BR": {
     MALFORMED_INPUT: "a gravação não corresponde ao cadastro do medidor",
@@ -81,6 +82,7 @@ lacre.refusalWords = lacre.words({
     REGISTER_RANGE: "a leitura do medidor é alta demais para ser real",
     POWER_RANGE: "um intervalo tem mais energia do que o medidor suporta",
     EXECUTION_FAILED: "o software não concluiu o cálculo",
+    INVALID_RESULT: "o resultado do software é impossível",
   },
 });
 
@@ -90,7 +92,7 @@ lacre.refusalWords = lacre.words({
  * @returns {Child}
  */
 lacre.refusalText = (name, instrument) => {
-  if (!instrument && name !== "EXECUTION_FAILED") {
+  if (!instrument && name !== "EXECUTION_FAILED" && name !== "INVALID_RESULT") {
     return lacre.said(name);
   }
   try {
