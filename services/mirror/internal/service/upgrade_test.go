@@ -2,6 +2,7 @@ package service
 
 import (
 	"fmt"
+	"math"
 	"os"
 	"testing"
 
@@ -137,7 +138,7 @@ func TestUpgradeFromVersion2(t *testing.T) {
 		failing.says("assess the measurements again")
 		failing.stop()
 		db.Do("ALTER TABLE hidden RENAME TO changes")
-		db.Want("SELECT schema_version, reassessing FROM mirror", "3|1")
+		db.Want("SELECT schema_version, reassessing FROM mirror", "4|1")
 		db.Want(values, "83.000|NULL", "83.000|NULL", "83.000|statusFlags")
 
 		w.pass(60, 50, "plain")
@@ -158,6 +159,76 @@ func TestUpgradeFromVersion2(t *testing.T) {
 		db.Want(`SELECT record FROM tickets JOIN changes ON cursor = withdrawn_by
 			WHERE reason = 'tooUncertain' ORDER BY record`, lines(above...)...)
 		db.Want(recipes(t)["contested"], "rough|2|tooUncertain|NULL", "rough|3|tooUncertain|NULL")
+	})
+}
+
+// nonsensical records vehicles at 90 km/h under modules whose results schema version 3 took on trust. It returns the
+// records that lose their considered value, and those that had none. The files in testdata hold mirrors of this ledger,
+// so it must not change.
+func (w *world) nonsensical() (voided, others []uint64) {
+	speed := approval.Field{Name: "speed", Unit: "km/h", Scale: -3}
+	w.Do(func(n *statetest.Network) {
+		// record registers a meter with a new module, and submits one measurement for each list of values.
+		record := func(meter, table string, fields []approval.Field, results ...[]int64) (records []uint64) {
+			e := another(n, "speed", append([]approval.Field{speed}, fields...))
+			m := register(e, meter, "km 7", table)
+			for _, values := range results {
+				flagged := m.Capture(func(h *sample.Header) { h.StatusFlags = 1 })
+				records = append(records, submit(e, passage{flagged, abi.CodeValid, values})...)
+			}
+			return records
+		}
+		uncertainty := func(unit string) []approval.Field {
+			return []approval.Field{{Name: "speed" + approval.UncertaintySuffix, Unit: unit, Scale: -1}}
+		}
+
+		coarse := record("coarse", "br", uncertainty("km/h"), []int64{90_000, 70}, []int64{90_000, 71},
+			[]int64{90_000, -1}, []int64{math.MaxInt64, 1})
+		relative := record("relative", "br", uncertainty("%"), []int64{90_000, 1})
+		timed := record("timed", "", []approval.Field{{Name: "begun_at", Unit: schema.UnixTime},
+			{Name: "ended_at", Unit: schema.UnixTime}}, []int64{90_000, n.NowUnix - 5, n.NowUnix},
+			[]int64{math.MinInt64, n.NowUnix - 5, n.NowUnix}, []int64{math.MinInt64, 0, 0})
+		voided = []uint64{coarse[1], coarse[2], relative[0]}
+		others = []uint64{coarse[3], timed[1], timed[2]}
+	})
+	return voided, others
+}
+
+// The files in testdata are dumps of the databases that commit 54654b92 wrote, after its ticket job had run.
+func TestUpgradeFromVersion3(t *testing.T) {
+	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
+		w := newWorld(t, db, statetest.Options{})
+		w.misjudged() // the steps of the earlier upgrades must not be repeated
+		w.uncertain()
+		voided, others := w.nonsensical()
+		w.restore("version3")
+		const (
+			own    = " meter IN ('coarse', 'relative', 'timed') ORDER BY record"
+			fined  = "SELECT meter, counter FROM tickets WHERE withdrawn_by IS NULL AND" + own
+			values = "SELECT outcome, refusal, considered_text, caveats FROM measurements WHERE" + own
+		)
+		db.Want(fined, "coarse|1", "coarse|2", "coarse|3", "relative|1")
+		before := db.Rows(values)
+
+		// An upgrade that fails at its last step changes no measurement, and the next start repeats it.
+		db.Do("ALTER TABLE changes RENAME TO hidden")
+		failing := w.start()
+		failing.says("assess the measurements again")
+		failing.stop()
+		db.Do("ALTER TABLE hidden RENAME TO changes")
+		db.Want(values, before...)
+
+		w.pass(60, 50, "plain") // the mirror reads it only after it has assessed the others again
+		w.start().sync().stop()
+		w.start().sync()
+		const invalid = "refused|INVALID_RESULT|NULL|statusFlags"
+		db.Want(values, "unchallenged|NULL|83.000|statusFlags", "unchallenged|NULL|NULL|statusFlags,tooUncertain",
+			invalid, invalid, "unchallenged|NULL|NULL|statusFlags", "unchallenged|NULL|NULL|statusFlags", invalid, invalid)
+		db.Want("SELECT record FROM reassessed WHERE voided_by IS NOT NULL ORDER BY record", lines(voided...)...)
+		db.Want("SELECT record FROM reassessed WHERE voided_by IS NULL ORDER BY record", lines(others...)...)
+		w.wantAsFresh()
+		db.Do(recipes(t)["poll"])
+		db.Want(fined, "coarse|1")
 	})
 }
 

@@ -22,7 +22,7 @@ import (
 const timedApprovals = "SELECT approval FROM fields WHERE unit = '" + schema.UnixTime + "'"
 
 // uncertainApprovals selects the approvals whose measurements may state an uncertainty.
-const uncertainApprovals = "SELECT approval FROM fields WHERE name LIKE '%" + approval.UncertaintySuffix + "'"
+const uncertainApprovals = "SELECT approval FROM fields WHERE lower(name) LIKE '%uncertainty%'"
 
 // Reveals returns the stored reveals of canary tests that Reassess needs.
 func (s *Store) Reveals() []receipt.Stated {
@@ -43,8 +43,12 @@ func (s *Store) Reassess(ctx context.Context, reveals []Entry, lastRecord uint64
 				return err
 			}
 		}
-		err := s.eachResult(ctx, "considered IS NOT NULL AND approval IN ("+uncertainApprovals+")",
-			func(r storedResult) error { return s.voidIfTooUncertain(ctx, r, cursor) })
+		err := s.eachResult(ctx, "refusal IS NULL", func(r storedResult) error { return s.refuseIfInvalid(ctx, r, cursor) })
+		if err != nil {
+			return fmt.Errorf("look for invalid results: %w", err)
+		}
+		err = s.eachResult(ctx, "considered IS NOT NULL AND approval IN ("+uncertainApprovals+")",
+			func(r storedResult) error { return s.voidIfUncertain(ctx, r, cursor) })
 		if err != nil {
 			return fmt.Errorf("compare uncertainties: %w", err)
 		}
@@ -121,12 +125,15 @@ type storedResult struct {
 	approval         digest.Digest
 	table            string // the ID of the national table, or ""
 	output           abi.Output
+	caveats          string
+	isConsidered     bool // it has a considered value
 }
 
 // eachResult calls visit for every measurement that meets an SQL condition. visit is allowed to use the connection.
 func (s *Store) eachResult(ctx context.Context, condition string, visit func(storedResult) error) error {
 	query := `SELECT record, captured_ns, (SELECT digest FROM statements s WHERE s.record = m.approval),
-		(SELECT national_table FROM parameters p WHERE p.record = m.parameters), CAST(numbers AS TEXT)
+		(SELECT national_table FROM parameters p WHERE p.record = m.parameters), CAST(numbers AS TEXT),
+		COALESCE(caveats, ''), considered IS NOT NULL
 		FROM measurement_rows m WHERE record > $1 AND ` + condition + " ORDER BY record LIMIT 10000"
 	for after := int64(0); ; {
 		var page []storedResult
@@ -151,7 +158,8 @@ var arrayBrackets = strings.NewReplacer("{", "[", "}", "]") // turns PostgreSQL'
 
 func scanResult(rows *sql.Rows) (r storedResult, err error) {
 	var statement, numbers string
-	if err := rows.Scan(&r.record, &r.captured, &statement, &r.table, &numbers); err != nil {
+	err = rows.Scan(&r.record, &r.captured, &statement, &r.table, &numbers, &r.caveats, &r.isConsidered)
+	if err != nil {
 		return r, err
 	}
 	if r.approval, err = digest.Parse(statement); err != nil {
@@ -177,9 +185,36 @@ func (s *Store) fillPeriod(ctx context.Context, r storedResult) error {
 	return s.addCaveat(ctx, r.record, receipt.CaveatPeriodUnknown)
 }
 
-// voidIfTooUncertain removes the considered value of a measurement whose uncertainty exceeds the permissible error.
-// cursor is the row of the change feed that announces the upgrade.
-func (s *Store) voidIfTooUncertain(ctx context.Context, r storedResult, cursor int64) error {
+// refuseIfInvalid turns an invalid result into a refusal. cursor is the row of the change feed that announces the
+// upgrade.
+func (s *Store) refuseIfInvalid(ctx context.Context, r storedResult, cursor int64) error {
+	a, err := s.approval(ctx, r.approval)
+	if err != nil {
+		return err
+	}
+	if a.Schema.WhyInvalid(r.output) == "" {
+		return nil
+	}
+
+	// A refusal has only the caveats that describe the meter.
+	caveats := slices.DeleteFunc(strings.Split(r.caveats, ","), func(c string) bool {
+		return c != string(receipt.CaveatClock) && c != string(receipt.CaveatStatusFlags)
+	})
+	err = s.exec(ctx, `UPDATE measurement_rows SET refusal = $1, caveats = $2, considered = NULL, considered_text = NULL,
+		unit = NULL, scale = NULL, measured_text = NULL, period_from_ns = NULL, period_until_ns = NULL WHERE record = $3`,
+		approval.InvalidResult, s.optional(strings.Join(caveats, ",")), r.record)
+	if err != nil {
+		return err
+	}
+	if r.isConsidered {
+		return s.markVoided(ctx, r.record, cursor)
+	}
+	return s.reassessed(ctx, "VALUES ($1)", r.record)
+}
+
+// voidIfUncertain removes the considered value of a measurement whose uncertainty exceeds the permissible error, or
+// cannot be compared with it.
+func (s *Store) voidIfUncertain(ctx context.Context, r storedResult, cursor int64) error {
 	a, err := s.approval(ctx, r.approval)
 	if err != nil {
 		return err
@@ -192,7 +227,7 @@ func (s *Store) voidIfTooUncertain(ctx context.Context, r storedResult, cursor i
 	m := &receipt.Measurement{Result: r.output, Claim: new(claim.Claim), Sample: new(sample.Sample),
 		Message: &recordv1.Measurement{Disposition: recordv1.Disposition_DISPOSITION_ON_TIME}}
 	summary, facts := interpret(m, &claim.Parameters{NationalTable: r.table}, a.Approval, table)
-	if !tooUncertain(&summary, facts) {
+	if _, isConsidered := summary.Considered.Value(); isConsidered {
 		return nil
 	}
 
@@ -202,10 +237,20 @@ func (s *Store) voidIfTooUncertain(ctx context.Context, r storedResult, cursor i
 	if err != nil {
 		return err
 	}
-	if err := s.addCaveat(ctx, r.record, receipt.CaveatTooUncertain); err != nil {
+	if tooUncertain(&summary, facts) {
+		if err := s.addCaveat(ctx, r.record, receipt.CaveatTooUncertain); err != nil {
+			return err
+		}
+	}
+	return s.markVoided(ctx, r.record, cursor)
+}
+
+// markVoided lists a measurement in reassessed as one that has lost its considered value.
+func (s *Store) markVoided(ctx context.Context, index, cursor int64) error {
+	if err := s.reassessed(ctx, "VALUES ($1)", index); err != nil {
 		return err
 	}
-	return s.exec(ctx, "UPDATE reassessed SET voided_by = $1 WHERE record = $2", cursor, r.record)
+	return s.exec(ctx, "UPDATE reassessed SET voided_by = $1 WHERE record = $2", cursor, index)
 }
 
 // addCaveat appends a caveat to a measurement's row, and lists that row in reassessed.

@@ -173,7 +173,7 @@ func (s *Store) measurement(ctx context.Context, e Entry, recorded any) error {
 	}
 	v := s.valuesOf(&summary)
 	var from, until any
-	if span, _ := receipt.PeriodOf(a.Schema.Values, m.Result, captured); !span.Empty() {
+	if span, _ := receipt.PeriodOf(a.Schema.Values, a.Schema.Judge(m.Result), captured); !span.Empty() {
 		from, until = span.From, span.Until
 	}
 	s.pending.measurements = append(s.pending.measurements, []any{row, p.record, a.record, int64(m.Sample.Counter),
