@@ -143,8 +143,8 @@ func Unmeasured(t *recordv1.NationalTable, values []approval.Field) (why string,
 	same := func(f approval.Field) bool {
 		return f.Name == name && f.Unit == t.GetUnit() && f.Scale == int(t.GetScale())
 	}
-	if slices.ContainsFunc(values, same) {
-		return "", false
+	if i := slices.IndexFunc(values, same); i >= 0 {
+		return missingUncertainty(t, values, values[i]), false
 	}
 	names := make([]string, len(values))
 	for i, f := range values {
@@ -156,6 +156,18 @@ func Unmeasured(t *recordv1.NationalTable, values []approval.Field) (why string,
 	}
 	return fmt.Sprintf("%s, which the national table %s requires%s; the table will not apply to any measurement",
 		inUnits(name, t.GetUnit(), int(t.GetScale())), t.GetTableId(), hint), hint != ""
+}
+
+// missingUncertainty is like Unmeasured for the uncertainty of the value that a table applies to.
+func missingUncertainty(t *recordv1.NationalTable, values []approval.Field, value approval.Field) string {
+	if t.GetErrorOnlyStated() || !slices.ContainsFunc(values, approval.Field.MentionsUncertainty) {
+		return ""
+	}
+	if _, stated := approval.Uncertainty(approval.Values(values, make([]int64, len(values))), value.Value(0)); stated {
+		return ""
+	}
+	return fmt.Sprintf("%q in %s, which the national table %s requires if a module states any uncertainty; the "+
+		"table will not apply to any measurement", value.Name+approval.UncertaintySuffix, value.Unit, t.GetTableId())
 }
 
 // Newest returns the newest version of a table on a ledger, or nil if there is none.

@@ -125,6 +125,10 @@ func TestTableAboutAValueThatNobodyMeasures(t *testing.T) {
 			t.Errorf("%s: %q, want %q", change, why, want)
 		}
 	}
+	table.Value = "speed_leading" // the module states no uncertainty for this value
+	if why, _ := Unmeasured(table, values); !strings.HasPrefix(why, `"speed_leading_expanded_uncertainty" in km/h`) {
+		t.Errorf("no uncertainty: %q", why)
+	}
 	table.Value, table.Scale = "speed", 0
 	if why, near := Unmeasured(table, values); !near || !strings.Contains(why, `but "speed" in steps of 0.001 km/h`) {
 		t.Errorf("another scale: %q", why)

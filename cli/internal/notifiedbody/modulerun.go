@@ -120,7 +120,7 @@ func runModule(ctx context.Context, a *base.App, r *moduleRun, file string) erro
 	wrong := false
 	for i := range explained {
 		one := &explained[i]
-		if why := invalidValue(one.Result); why != "" {
+		if why := invalidValue(schema, one.Result); why != "" {
 			one.Why = "the module gives " + why
 		}
 		b.WriteString(one.text(schema))

@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
+	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
@@ -74,11 +75,12 @@ Any module can be tested on a laboratory's recordings, given as files or folders
 --reference, --permissible and --uncertainty work as in "lacre meter compare".
 A refusal's name in place of a reference value demands that refusal. This test
 also checks that both engines agree, that no value is the lowest or highest
-int64, and that extreme inputs cause no trap. It measures the fuel of the
-longest input. If the instrument is not built in, --out or --html runs it even
-without --reference; the report then states that accuracy was not tested. Keep
-the recordings and the reference table unchanged: "lacre approval verify
---rerun" finds them by their SHA-256.
+int64, that each uncertainty has its value's unit and scale and is not negative,
+and that extreme inputs cause no trap. It measures the fuel of the longest
+input. If the instrument is not built in, --out or --html runs it even without
+--reference; the report then states that accuracy was not tested. Keep the
+recordings and the reference table unchanged: "lacre approval verify --rerun"
+finds them by their SHA-256.
 
 If the module traps or fails in another way, stderr explains the first failures
 as "lacre module run" does. The explanations are not part of a report.
@@ -233,16 +235,20 @@ func testWithSchema(ctx context.Context, a *base.App, m *moduleTest, module []by
 		if err != nil {
 			return true, err
 		}
-		refuteInvalidValues(r, results)
+		refuteInvalidValues(r, schema, results)
+	}
+	if fault := labtest.SchemaFault(schema); fault != "" {
+		r.Verdict = receipt.Refuted
+		r.Detail = fault
 	}
 	text := fmt.Sprintf("module   SHA-256 %s\nresults  %s\n%s\n", digest.Plain(module), r.Detail, r.Verdict)
 	return true, a.Conclude(r, text, base.ExitOf(r.Verdict))
 }
 
 // refuteInvalidValues makes r fail if one of the results has a measured value that a type test would not accept.
-func refuteInvalidValues(r *fit.Report, results []fit.Result) {
+func refuteInvalidValues(r *fit.Report, schema *approval.Schema, results []fit.Result) {
 	for _, result := range results {
-		if why := invalidValue(result); why != "" {
+		if why := invalidValue(schema, result); why != "" {
 			r.Verdict = receipt.Refuted
 			r.Detail = fmt.Sprintf("%q gives %s", result.Name, why)
 			return
@@ -250,15 +256,21 @@ func refuteInvalidValues(r *fit.Report, results []fit.Result) {
 	}
 }
 
-// invalidValue describes the first measured value of result that a type test would not accept, or returns "".
-func invalidValue(result fit.Result) string {
-	for _, v := range result.Values {
-		if result.Code == "VALID" && labtest.InvalidValue(v.Number) {
-			return fmt.Sprintf("the lowest or highest int64 as %s, as converting a NaN or an infinity does; "+
-				"convert with lacre_round", v.Name)
-		}
+// invalidValue describes the values of result if a type test would not accept them, or returns "". The schema may be
+// nil.
+func invalidValue(schema *approval.Schema, result fit.Result) string {
+	if result.Code != "VALID" || result.Why != "" {
+		return ""
 	}
-	return ""
+	var numbers []int64
+	for _, v := range result.Values {
+		numbers = append(numbers, v.Number)
+	}
+	why := labtest.WhyInvalid(schema, numbers)
+	if why == "" {
+		return ""
+	}
+	return "an invalid result: " + why + "; refuse such an input, and convert with lacre_round"
 }
 
 // write writes the files of --out and --html.

@@ -137,12 +137,26 @@ func TestFindingsOnATypeTestAreInPortuguese(t *testing.T) {
 	}
 }
 
+func TestFindingsOnASchemaAreInPortuguese(t *testing.T) {
+	for _, field := range []approval.Field{{Name: "volume_expanded_uncertainty", Unit: "%"},
+		{Name: "mass_expanded_uncertainty", Unit: "L"}, {Name: "uncertainty", Unit: "L"},
+		{Name: "begun_at", Unit: "s since 1970"}, {Name: "begun_at", Unit: "s since 1970", Scale: -3}} {
+		terms := &approval.Approval{Schema: approval.Schema{Values: []approval.Field{{Name: "volume", Unit: "L"}, field}}}
+		objections := drafting.CheckTestReport(nil, terms).Objections
+		text := objections[len(objections)-1]
+		if !strings.Contains(text, field.Name) || languages()[1].translate("type test of pump 1.0.0: "+text).English {
+			t.Errorf("%+v: %s", field, text)
+		}
+	}
+}
+
 func TestFindingsOnRefusalsValuesAndRerunsAreInPortuguese(t *testing.T) {
+	schema := approval.Schema{Values: []approval.Field{{Name: "volume", Unit: "L"}}}
 	run := labtest.Run{Name: "a.csv", Outcome: "measured", Values: []int64{math.MinInt64}}
 	report := labtest.Report{Format: "lacre-type-test/2", Verdict: labtest.Passed, Module: digest.Zero.String(),
 		Criteria: labtest.Criteria{Accuracy: "pass", Refusals: "pass", Recordings: "pass", Schema: "pass",
 			Extremes: "pass", Engines: "not_compared"},
-		Setup:      labtest.Setup{FuelLimit: 1e9},
+		Setup:      labtest.Setup{Schema: schema, FuelLimit: 1e9},
 		Accuracy:   &labtest.Accuracy{Points: []comparison.Point{{Verdict: comparison.Pass}}},
 		Refusals:   []comparison.Demand{{Verdict: comparison.Pass}},
 		Recordings: []labtest.Recording{{Run: run}},
@@ -150,7 +164,7 @@ func TestFindingsOnRefusalsValuesAndRerunsAreInPortuguese(t *testing.T) {
 	file, err := report.JSON()
 	check(t, err)
 
-	checked := drafting.CheckTestReport(file, &approval.Approval{FuelLimit: 1000})
+	checked := drafting.CheckTestReport(file, &approval.Approval{Schema: schema, FuelLimit: 1000})
 	if len(checked.Objections) != 3 || !strings.Contains(checked.Findings[0], "every demanded refusal") {
 		t.Errorf("got %q", checked)
 	}

@@ -8,6 +8,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/internal/notified/labtest"
 	"github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/operate/typeapproval"
+	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
 // OddReport marks a question about an approval's test report. It has no flag, and is a warning in a script.
@@ -36,6 +38,9 @@ func CheckTestReport(report []byte, terms *approval.Approval) ReportCheck {
 		c.Objections = append(c.Objections, found.Detail)
 	}
 	c.checkFuel(found, terms)
+	if fault := moduleFault(found.Report, terms); fault != "" {
+		c.Objections = append(c.Objections, fault)
+	}
 	if found.Report == nil {
 		return c
 	}
@@ -45,11 +50,35 @@ func CheckTestReport(report []byte, terms *approval.Approval) ReportCheck {
 			"exceeds the approval's of %d: approve that limit, or repeat the test with the lower one",
 			found.Report.FuelLimit, terms.FuelLimit))
 	}
-	if run := found.Report.UnjudgedInvalidValue(); run != nil {
-		c.Objections = append(c.Objections, fmt.Sprintf("the module gave the lowest or highest int64 as a value for "+
-			"%.80q, which may be a NaN or an overflow; a new type test fails on that", run.Name))
-	}
 	return c
+}
+
+// moduleFault returns why the results of an approval's module cannot be relied on, as far as its schema and its test
+// report show. It returns "" if they show no such fault. The report may be nil.
+func moduleFault(report *labtest.Report, terms *approval.Approval) string {
+	if fault := labtest.SchemaFault(&terms.Schema); fault != "" {
+		return "the schema is unsuitable: " + fault
+	}
+	if report == nil {
+		return ""
+	}
+	if run := report.InvalidRun(); run != "" {
+		return "the module gave an invalid result in its type test: " + run + "; make the module refuse such an input"
+	}
+	return ""
+}
+
+// refuseFaultyModule returns an error if moduleFault finds a fault. Only a first approval is refused: a renewal may be
+// needed to shorten the validity of such a module, so it gets an objection instead.
+func refuseFaultyModule(reportFile string, terms *approval.Approval) error {
+	report, err := userfile.Read(reportFile, typeapproval.MaxReportBytes)
+	if err != nil {
+		return fmt.Errorf("test report: %w", err)
+	}
+	if fault := moduleFault(labtest.Classify(report, terms).Report, terms); fault != "" {
+		return mismatch("%s", fault)
+	}
+	return nil
 }
 
 func (c *ReportCheck) checkFuel(found labtest.Finding, terms *approval.Approval) {

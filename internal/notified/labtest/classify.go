@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -83,14 +82,15 @@ func (r *Report) classify(terms *approval.Approval) Finding {
 		Longest: longest(r.runs()), Costliest: costliest(r.recorded()), Exhausted: r.exhausted()}
 }
 
-// UnjudgedInvalidValue returns a run that the first format counts as measured, although a new test would fail on its
-// value. It returns nil if there is none.
-func (r *Report) UnjudgedInvalidValue() *Run {
-	runs := having(r.runs(), measured)
-	if i := slices.IndexFunc(runs, hasInvalidValue); i >= 0 {
-		return &runs[i]
+// InvalidRun describes the first run on which a new test would find an invalid value, even if the report's own format
+// counts that run as measured. It returns "" if there is none.
+func (r *Report) InvalidRun() string {
+	for _, run := range having(r.runs(), measured, invalidValue) {
+		if why := WhyInvalid(&r.Schema, run.Values); why != "" {
+			return fmt.Sprintf("for %.80q, %s", run.Name, why)
+		}
 	}
-	return nil
+	return ""
 }
 
 func otherModule(tested string, terms *approval.Approval) Finding {

@@ -89,6 +89,8 @@ func (r *Report) judgeSchema() Status {
 	switch runs := r.runs(); {
 	case len(having(runs, outsideSchema)) > 0:
 		return fail
+	case r.Format == format3 && SchemaFault(&r.Schema) != "":
+		return fail
 	case len(having(runs, measured)) == 0:
 		return inconclusive
 	}

@@ -160,7 +160,7 @@ func TestAReleasedReportKeepsItsRules(t *testing.T) {
 	if verdict, detail := verify(t, test, file); verdict != receipt.Verified {
 		t.Errorf("%s: %s", verdict, detail)
 	}
-	if Classify(file, termsOf(test)).Report.UnjudgedInvalidValue() == nil {
+	if Classify(file, termsOf(test)).Report.InvalidRun() == "" {
 		t.Error("the lowest int64 is not noticed")
 	}
 }

@@ -31,7 +31,10 @@ func (r *Result) lines() []line {
 	schema := map[Status]string{
 		pass:         "every result is defined by the schema",
 		inconclusive: "no input gave a value: check the recordings, --scale and the parameters",
-		fail:         tally(having(r.runs(), outsideSchema)),
+		fail:         SchemaFault(&r.Schema),
+	}
+	if outside := having(r.runs(), outsideSchema); len(outside) > 0 {
+		schema[fail] = tally(outside)
 	}
 	extremes := tally(r.Extremes)
 	if r.Criteria.Extremes != fail {
@@ -62,9 +65,8 @@ func (r *Result) lines() []line {
 // remedies returns clauses that explain the invalid values and the lack of fuel among runs.
 func (r *Report) remedies(runs []Run) string {
 	var text string
-	if len(having(runs, invalidValue)) > 0 {
-		text += "; an invalid value is the lowest or highest int64, which a NaN, an infinity or an overflow gives: " +
-			"make the module refuse such an input"
+	if invalid := having(runs, invalidValue); len(invalid) > 0 {
+		text += "; there, " + WhyInvalid(&r.Schema, invalid[0].Values) + ": make the module refuse such an input"
 	}
 	if len(having(runs, outOfFuel)) > 0 {
 		text += fmt.Sprintf("; unless the module is in an endless loop, repeat the test with more fuel, such as "+

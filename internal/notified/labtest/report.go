@@ -162,7 +162,7 @@ func parse(text []byte) (*Report, error) {
 	switch err := json.Unmarshal(text, &head); {
 	case err != nil || !strings.HasPrefix(head.Format, formatPrefix):
 		return nil, errOtherDocument
-	case head.Format != format && head.Format != format2:
+	case !slices.Contains([]string{format, format2, format3}, head.Format):
 		return nil, fmt.Errorf("its format is %.40q, which needs a newer version of Lacre", head.Format)
 	case len(text) > maxReportBytes:
 		return nil, fmt.Errorf("it has more than %s", userfile.Size(maxReportBytes))

@@ -30,7 +30,7 @@ func (r *Report) rerun(ctx context.Context, t *Test, found Found) (receipt.Verdi
 		return File{Name: name, Path: found[content]}
 	}
 	t.Setup = r.Setup
-	t.firstRules = r.Format == format
+	t.rules = r.Format
 	for _, recording := range r.Recordings {
 		t.Recordings = append(t.Recordings, locate(recording.Name, recording.Content))
 	}

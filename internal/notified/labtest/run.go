@@ -1,6 +1,7 @@
 package labtest
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -30,8 +31,8 @@ type Test struct {
 	// OnFailure, if set, is called for each input on which the module does not complete.
 	OnFailure func(name string, input []byte, fuelLimit uint64)
 
-	firstRules      bool // apply the rules of the first format, to repeat a report that has it
-	interpreterOnly bool // tests set it to act like a machine without the compiler
+	rules           string // the format of the report that is repeated; empty for a new test
+	interpreterOnly bool   // tests set it to act like a machine without the compiler
 }
 
 // A Result is a report together with the explanations that are not part of its file.
@@ -66,7 +67,7 @@ func (t *Test) Run(ctx context.Context) (_ *Result, err error) {
 		return nil, err
 	}
 	r := &Result{Subject: b.program.Module().Name + " " + b.program.Module().Version,
-		Report: &Report{Module: digest.Plain(t.Module).String(), Setup: t.Setup}}
+		Report: &Report{Format: cmp.Or(t.rules, format3), Module: digest.Plain(t.Module).String(), Setup: t.Setup}}
 	if t.Reference != nil {
 		if err := b.compare(ctx, r); err != nil {
 			return nil, err
@@ -110,7 +111,7 @@ func (b *bench) compare(ctx context.Context, r *Result) error {
 		FuelLimit: b.FuelLimit, RateMillihertz: b.RateMillihertz, Files: slices.Collect(maps.Keys(b.paths)),
 		Read:       func(name string, rate uint64) ([][]int16, error) { return b.runRecording(ctx, name, rate) },
 		StatedRate: func(name string) (uint64, error) { return StatedRate(b.paths[name]) },
-		ValuesOnly: b.firstRules}
+		ValuesOnly: b.rules == format}
 	c, err := comparison.Recordings(ctx, table, recordings, comparison.Options{Permissible: m.Permissible,
 		Uncertainty: m.Uncertainty, Value: m.Value, Instrument: m.Instrument, Column: m.Column, KeyColumn: m.KeyColumn,
 		UncertaintyColumn: m.UncertaintyColumn, Unit: m.Unit, DecimalMark: m.DecimalMark})
@@ -209,7 +210,7 @@ func (b *bench) measure(ctx context.Context, name string, s signal, fuelLimit ui
 		run.Outcome = outsideSchema
 	case result.Refused():
 		run.Outcome = refused
-	case hasInvalidValue(run) && !b.firstRules:
+	case b.isInvalid(run, b.rules):
 		run.Outcome = invalidValue
 	default:
 		run.Outcome = measured
