@@ -2,12 +2,15 @@ package base
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"github.com/lacre-metrology/lacre/core/notation"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 )
 
@@ -71,9 +74,33 @@ func completeBy(c *cobra.Command, begun string,
 // ValuesVar declares a flag for the names of a meter's values, with shell completion.
 func ValuesVar(c *cobra.Command, into *[]string, name, usage string) {
 	c.Flags().StringArrayVar(into, name, nil, usage)
-	if err := c.RegisterFlagCompletionFunc(name, completeValue); err != nil {
-		panic(err) // cannot happen: the flag was just declared
+	annotate(c, completionKey, valueNames, []string{name})
+}
+
+// completionKey is the annotation that tells CompleteFlags what to offer for a flag: valueNames or engineNames.
+const (
+	completionKey = "completion"
+	valueNames    = "values"
+	engineNames   = "engines"
+)
+
+// CompleteFlags enables completion of the flags of c and its subcommands. Call it only for a shell's completion query,
+// because cobra keeps such flags in a global map, and with them the whole tree of commands.
+func CompleteFlags(c *cobra.Command) error {
+	var errs []error
+	for _, child := range c.Commands() {
+		errs = append(errs, CompleteFlags(child))
 	}
+	c.Flags().VisitAll(func(f *pflag.Flag) {
+		switch offer := f.Annotations[completionKey]; {
+		case slices.Contains(offer, valueNames):
+			errs = append(errs, c.RegisterFlagCompletionFunc(f.Name, completeValue))
+		case slices.Contains(offer, engineNames):
+			engines := cobra.FixedCompletions(notation.Engines(), cobra.ShellCompDirectiveNoFileComp)
+			errs = append(errs, c.RegisterFlagCompletionFunc(f.Name, engines))
+		}
+	})
+	return errors.Join(errs...)
 }
 
 // CompleteMeters enables completion of meter names for c and its subcommands, where the first argument is a registered

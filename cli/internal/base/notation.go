@@ -65,10 +65,7 @@ func SizeVar(f *pflag.FlagSet, into *float64, unitBytes float64, name, usage str
 func OrderingVar(c *cobra.Command, into *notation.Engine) {
 	c.Flags().Var(notation.EngineFlag(into), "ordering",
 		"ordering engine: raft (the default), or bft, which tolerates a Byzantine replica")
-	if err := c.RegisterFlagCompletionFunc("ordering", cobra.FixedCompletions(notation.Engines(),
-		cobra.ShellCompDirectiveNoFileComp)); err != nil {
-		panic(err) // cannot happen: the flag was just declared
-	}
+	annotate(c, completionKey, engineNames, []string{"ordering"})
 }
 
 // Chosen returns the engine given by --ordering, or nil if the flag is not set. An existing network then keeps its

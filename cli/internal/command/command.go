@@ -107,6 +107,11 @@ the defaults of --network and --trust. ` + screen.NoColourVariable + ` turns col
 	a.AddZones(root)
 	applyConventions(root)
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
+		if c.Name() == cobra.ShellCompRequestCmd {
+			if err := base.CompleteFlags(root); err != nil {
+				return err
+			}
+		}
 		if err := checkSystem(c, runtime.GOOS); err != nil {
 			return err
 		}
