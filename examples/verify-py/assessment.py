@@ -1,17 +1,22 @@
 """Decides whether a value may be used, and which one (docs/formats.md, "Periods", "Outcome and value to use")."""
 from decimal import Decimal
+from fractions import Fraction
 from typing import Any, NamedTuple, Optional, Sequence
 
 import table
+import units
 from objections import CANARY, CORRECTED, History
 from recompute import Material
 from service import EMPTY, Span
 from statements import Missing
 from tolerance import Table, Tables
-from wire import Refused
+from wire import Refused, need
 
 SECOND, YEAR_2010 = 10**9, 1262304000
 UNSYNCHRONISED, RELATIVE, SYNCHRONISED = 1, 3, 4  # the states of a station's clock
+EXTREMES = (-2**63, 2**63 - 1)
+UNCERTAINTY = "_expanded_uncertainty"
+UNIX_TIME, STARTS, ENDS = "s since 1970", ("begun_at", "starts_at"), ("ended_at", "ends_at")
 
 
 class Result(NamedTuple):
@@ -29,14 +34,48 @@ class Result(NamedTuple):
                  if field["name"] in names and (field["unit"], field["scale"]) == (unit, scale)]
         return found[-1] if found else None
 
+    def defect(self) -> str:
+        """Returns why a result with code 0 is invalid, or an empty text. Without a schema, no result is invalid."""
+        if self.code or not self.fields:
+            return ""
+        if len(self.values) != len(self.fields):
+            return "it has %d values, and the schema has %d" % (len(self.values), len(self.fields))
+        for field, value in zip(self.fields, self.values):
+            if value in EXTREMES and field["unit"] != "64 bits":
+                return "%s is the lowest or highest integer" % field["name"]
+            if value < 0 and field["name"].endswith(UNCERTAINTY):
+                return "%s is negative" % field["name"]
+        times = [field for field in self.fields if field["unit"] == UNIX_TIME and field["name"] in STARTS + ENDS]
+        if any(field["scale"] for field in times):
+            return "its period is not in whole seconds"
+        if any(field["name"] in STARTS for field in times) != any(field["name"] in ENDS for field in times):
+            return "its period lacks a start or an end"
+        return ""
+
+    def refused(self) -> bool:
+        """Reports whether there is no value. An invalid result counts as a refusal."""
+        return bool(self.code or self.defect())
+
+    def uncertainty(self, name: str, unit: str, scale: int) -> Optional[Fraction]:
+        """Returns a value's exact uncertainty in the given unit and scale, or None if there is none to convert."""
+        for field, value in zip(self.fields, self.values):
+            power = units.power_between(field["unit"], unit)
+            if field["name"] == name + UNCERTAINTY and power is not None:
+                exponent: int = field["scale"] + power - scale
+                return value * Fraction(10) ** exponent
+        return None
+
+    def mentions_uncertainty(self) -> bool:
+        return any("uncertainty" in field["name"].lower() for field in self.fields)
+
     def clocks(self) -> tuple[int, int]:
         return self.get("begun_clock") or 0, self.get("ended_clock") or 0
 
     def period(self, captured: int) -> Optional[Span]:
         """Returns None if the result has no period, and EMPTY if the period is unusable."""
-        b = self.quantity("s since 1970", 0, "begun_at", "starts_at")
-        e = self.quantity("s since 1970", 0, "ended_at", "ends_at")
-        if self.code or b is None or e is None:
+        b = self.quantity(UNIX_TIME, 0, *STARTS)
+        e = self.quantity(UNIX_TIME, 0, *ENDS)
+        if self.refused() or b is None or e is None:
             return None
         bad_clock = self.get("time_error") or UNSYNCHRONISED in self.clocks()
         if b < YEAR_2010 or e < b or b * SECOND > captured or bad_clock:
@@ -74,11 +113,13 @@ def unverified(outcome: str, beyond_epoch: bool) -> dict[str, Any]:
 
 
 def assess(f: Findings, notes: list[str]) -> dict[str, Any]:
-    """Returns the fields "assessment" and "value" of a report. A failed recalculation adds its cause to notes."""
+    """Returns the fields "assessment" and "value" of a report. It explains an invalid or a missing result in notes."""
     objections = f.history.objections()
     ids = {o.id for o in objections}
-    outcomes = _applying(refused=f.result.code, late=f.late, canary=CANARY in ids, contested=ids - {CANARY, CORRECTED},
-                         corrected=CORRECTED in ids)
+    outcomes = _applying(refused=f.result.refused(), late=f.late, canary=CANARY in ids,
+                         contested=ids - {CANARY, CORRECTED}, corrected=CORRECTED in ids)
+    if f.result.defect():
+        notes.append("the module's result is invalid: " + f.result.defect())
     corrected = outcomes == ["corrected"]
     choice = Choice()
     if not outcomes and not f.signers_replaced:
@@ -120,8 +161,8 @@ def _caveats(f: Findings) -> list[str]:
         developmentNetwork=f.development,
         clockNotSynchronised=not synchronised,
         statusFlags=header["status_flags"],
-        importerOnly=result.code == 0 and result.get("signatures_checked") == 0,
-        countsOnly=result.code == 0 and result.get("counted_intervals") is not None,
+        importerOnly=not result.refused() and result.get("signatures_checked") == 0,
+        countsOnly=not result.refused() and result.get("counted_intervals") is not None,
         periodUnknown=result.period(f.history.captured) == EMPTY,
         registrationCorrected=f.history.has_harmless_correction())
 
@@ -134,6 +175,7 @@ def _certified(f: Findings) -> Choice:
 
 def _recalculated(f: Findings) -> Choice:
     result = f.result._replace(values=f.material.recalculate(f.history.right))
+    need(not result.defect(), "with the right parameters, the module's result is invalid: " + result.defect())
     return _choose("recalculated", result, f.tables, f.tables.corrected)
 
 
@@ -150,14 +192,19 @@ def apply_table(use: str, result: Result, t: Table) -> Choice:
     """Returns a result's considered value under the table t, or why it has none."""
     name = table.split(t["value"])[1]
     measured = result.quantity(t["unit"], t["scale"], name)
-    if measured is None or not 0 <= measured <= table.LARGEST:
+    if measured is None or measured > table.LARGEST:
         return _measured(use, result) if t["error_only_stated"] else Choice(unfit=True)
+    if measured < 0:
+        return Choice(unfit=True)
 
     error, considered = table.considered(t["bands"], t["rounding"], t["step"], measured, t["error_only_stated"],
                                          t["value"])
-    uncertainty = result.quantity(t["unit"], t["scale"], name + "_expanded_uncertainty") or 0
-    if uncertainty * table.MILLION > error and not t["error_only_stated"]:
-        return Choice(unfit=True, too_uncertain=True)
+    if not t["error_only_stated"]:
+        uncertainty = result.uncertainty(name, t["unit"], t["scale"])
+        if uncertainty is None and result.mentions_uncertainty():
+            return Choice(unfit=True)
+        if uncertainty is not None and uncertainty * table.MILLION > error:
+            return Choice(unfit=True, too_uncertain=True)
     text = "%s (%s)" % (_text("considered " + name, considered, t), _text("measured", measured, t))
     return Choice(use, {"measured": list(result.values), "considered": considered, "text": text})
 
