@@ -1,4 +1,4 @@
-"""Decides whether a value may be used, and which one (docs/formats.md, "Periods", "Outcome and value to use")."""
+"""Decides whether a value may be used, and which one (docs/formats.md, "Periods" to "The tolerance")."""
 from decimal import Decimal
 from fractions import Fraction
 from typing import Any, NamedTuple, Optional, Sequence

@@ -173,8 +173,8 @@ func (w *world) contents(m *measurement) *receipt.Contents {
 	return c
 }
 
-// assess returns the answer of core.
-func (w *world) assess(m *measurement) answer {
+// describe returns what core says about a measurement.
+func (w *world) describe(m *measurement) (*receipt.Assessment, *receipt.Summary) {
 	c := w.contents(m)
 	s := receipt.Describe(c.Receipt, c)
 	if s.Standing == nil {
@@ -183,13 +183,18 @@ func (w *world) assess(m *measurement) answer {
 	}
 	s.Recalculated = receipt.Verifier{Runner: w}.Recalculate(c, c.Lives)
 	a := receipt.Assess(receipt.FactsOf(&receipt.Report{Verdict: receipt.Verified}, &s))
-	return answerOf(&a, &s)
+	return &a, &s
 }
+
+// assess returns the answer of core.
+func (w *world) assess(m *measurement) answer { return answerOf(w.describe(m)) }
 
 // checkCore compares the assessment in core with the model.
 func (w *world) checkCore() {
 	for _, m := range w.measurements {
-		w.agree("core", m, w.assess(m), w.judge(m, w.tabled()))
+		a, s := w.describe(m)
+		w.agree("core", m, answerOf(a, s), w.judge(m, w.tabled()))
+		w.checkSummary("core", m, a, s)
 		w.checkChanges(m)
 	}
 }

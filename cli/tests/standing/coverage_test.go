@@ -3,7 +3,7 @@ package standing
 import (
 	"cmp"
 	"maps"
-	"math"
+	"math/big"
 	"os"
 	"slices"
 	"strings"
@@ -56,6 +56,9 @@ func (c *coverage) add(w *world) {
 		for _, word := range slices.Concat(a.objections, a.caveats, []string{a.outcome, "use " + a.use}) {
 			c.seen[strings.Split(word, "@")[0]]++
 		}
+		for _, class := range w.classesOf(m) {
+			c.seen[class]++
+		}
 		for situation, applies := range w.situations(m, a) {
 			if applies {
 				c.seen[situation]++
@@ -71,9 +74,9 @@ func (h history) situations(m *measurement, a answer) map[string]bool {
 	sameValues := right != nil && !right.other && slices.Equal(right.values, used.values)
 	recalculable := right != nil && !right.other && right.rate == used.rate
 	inForce := h.chain("table/" + used.table).newest(func(s *statement) bool { return s.at <= m.captured })
-	var excess int64 = math.MinInt64 // of the certified uncertainty over the permissible error
-	if certified, ok := m.run(used.values); ok && inForce != nil && inForce.scale == 0 {
-		excess = certified.uncertainty - inForce.deduct
+	excess := int64(-1) // of a speed's certified uncertainty over the permissible error, in steps
+	if certified := m.certified(); certified.measured() && inForce != nil && certified.excess(inForce) != nil {
+		excess = floor(new(big.Rat).Mul(certified.excess(inForce), exactly(1, -inForce.value.Scale))).Int64()
 	}
 	unchallenged, deducted := a.outcome == "unchallenged", inForce != nil && !inForce.stated
 	return map[string]bool{

@@ -159,7 +159,9 @@ func newGenerator(w *world, seed uint64) *generator {
 		}
 		w.as(by, g.install)
 	}
-	if w.tabled() && g.IntN(2) == 0 {
+	if w.instrument.Name == generated && g.IntN(4) > 0 {
+		g.varyTables()
+	} else if w.tabled() && g.IntN(2) == 0 {
 		w.publishScaled("uy", statement{at: w.now() + minute, deduct: 5000, scale: g.Int32N(3) - 1})
 	}
 	if g.IntN(3) == 0 {
@@ -170,15 +172,31 @@ func newGenerator(w *world, seed uint64) *generator {
 	if first != nil && w.instrument.Name == "speed" && g.IntN(5) == 0 {
 		g.tighten(first, vehicle)
 	}
+	if first != nil && w.instrument.Name == generated && g.IntN(2) == 0 {
+		g.recalibrate(first.parameters)
+	}
 	return g
+}
+
+// recalibrate measures with the first meter's parameters, and corrects them. Each result is then recalculated.
+func (g *generator) recalibrate(wrong *statement) {
+	m := g.meters[0]
+	for range 3 {
+		g.wait(1)
+		g.world.measure(m, g.record(m, g.IntN(4), g.now()), g.now())
+	}
+	s := statement{at: g.now() + 2*minute, values: g.settings(1), site: wrong.site, table: wrong.table}
+	if right := g.world.change(m, s); right != nil {
+		g.world.correct(wrong, right, span{})
+	}
 }
 
 // tighten lowers a table's permissible error to the uncertainty of the first meter's measurement, or just below it.
 // It then measures the same vehicle again.
 func (g *generator) tighten(first *measurement, vehicle *recording) {
-	result, _ := first.run(first.parameters.values)
+	uncertainty := first.certified().numbers[1]
 	g.publishScaled(first.parameters.table,
-		statement{at: g.now() + minute, deduct: result.uncertainty - g.Int64N(2), stated: g.IntN(3) == 0})
+		statement{at: g.now() + minute, deduct: uncertainty - g.Int64N(2), stated: g.IntN(3) == 0})
 	g.wait(1)
 	g.world.measure(g.meters[0], vehicle, g.now())
 }
@@ -239,7 +257,30 @@ func (g *generator) revise(*meter) {
 		s.scale = g.Int32N(3) - 1
 	}
 	s.stated = g.IntN(6) == 0
+	if g.instrument.Name == generated {
+		s.ppm = g.anyShare()
+	}
 	g.publishScaled(g.tableID(), s)
+}
+
+// anyShare returns a relative error in ppm that is no whole number of steps, or 0 for an absolute error.
+func (g *generator) anyShare() int64 { return g.Int64N(4) * 23_457 }
+
+// varyTables gives a generated instrument other tables than the usual one. Table uy may apply to a value that the
+// schema lacks.
+func (g *generator) varyTables() {
+	s := statement{at: g.now() + minute, deduct: 7000, ppm: g.anyShare(), stated: g.IntN(4) == 0}
+	g.publishScaled("br", s)
+	switch g.IntN(5) {
+	case 0:
+		s.value.Name = "length"
+	case 1:
+		s.value.Unit = dice{g.Rand}.unitLike(g.instrument.Current().Values[0].Unit).name
+	case 2:
+		s.scale = 2*g.Int32N(2) - 1
+	}
+	g.publishScaled("uy", s)
+	g.wait(1)
 }
 
 // coincide lets a meter make a real measurement that equals the canary signal of another meter.

@@ -181,6 +181,17 @@ func (j *job) check() {
 		j.agree("the view measurements", m, got, []any{want.outcome, want.site, map[bool]int{true: 1}[m.unusable]})
 		j.agree("the view measurement_objections", m, j.column(`SELECT reason || '@' || statement
 			FROM measurement_objections WHERE record = ? AND effect <> 'caveat'`, m.index), want.objections)
+		j.agree("whether the mirror calls the result invalid", m,
+			j.column("SELECT refusal IS 'INVALID_RESULT' FROM measurements WHERE record = ?", m.index)[0] == "1",
+			m.certified().defect() != "")
+		if want.outcome == "refused" || want.outcome == "unchallenged" && want.use == "none" {
+			got := j.column("SELECT considered FROM measurements WHERE record = ? AND considered IS NOT NULL", m.index)
+			j.agree("the considered value", m, got, []string{})
+		}
+		if want.outcome == "unchallenged" {
+			got := j.column("SELECT record FROM measurements WHERE record = ? AND caveats LIKE '%tooUncertain%'", m.index)
+			j.agree("whether the mirror calls the value too uncertain", m, len(got) > 0, want.uncertain)
+		}
 		if want.use == "certified" && want.considered != 0 {
 			got := j.column("SELECT considered || ' ' || unit || ' ' || scale FROM measurements WHERE record = ?", m.index)
 			measured := j.instrument.Current().Values[0]

@@ -1,8 +1,9 @@
 // Package standing compares everything that says whether a value may be used with a model of that decision.
 //
-// The model is in this file and in rules_test.go. It keeps the whole history in a slice and scans it, and it calls no
-// product code except the measuring modules. Read it as the definition of the rules in docs/reference/receipts.md. The
-// generator in generator_test.go writes the histories, and `make standing` runs more of them.
+// The model is in this file, in rules_test.go and in results_test.go. It keeps the whole history in a slice and scans
+// it, and it calls no product code except the measuring modules. Read it as the definition of the rules in
+// docs/reference/receipts.md. The generator in generator_test.go writes the histories, and that in generated_test.go
+// writes schemas and results, sensible or not. `make standing` runs more of them.
 //
 // Properties:
 //
@@ -22,6 +23,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 )
 
 // Statements and periods name whole minutes, or a nanosecond before or after one.
@@ -77,11 +80,14 @@ type statement struct {
 	about  *statement // the statement that is corrected or doubted, or that a claim proves
 	right  *statement // the parameters that a correction names
 	spans  []span     // in doubt
-	deduct int64      // a table's permissible error
-	scale  int32      // by how much a table's scale differs from that of the measured value
-	stated bool       // a table states its permissible error, and does not deduct it
 	tests  []signal   // revealed
 	table  string     // that the parameters name
+
+	value  schema.Field // to which a table applies; by default the measured value
+	scale  int32        // by how much a table's scale differs from that of the measured value
+	deduct int64        // a table's permissible error
+	ppm    int64        // if not 0, the permissible error is this share of the value instead
+	stated bool         // a table states its permissible error, and does not deduct it
 
 	body      string   // that an approval, a canary test, a claim or a transfer names
 	of        string   // what is claimed or transferred
@@ -108,12 +114,19 @@ type measurement struct {
 	unusable   bool  // it has a period, but its times cannot be relied on
 	late       bool
 	parameters *statement
-	// run returns the module's result with the given parameters, and false if the module refuses.
-	run func(values []int64) (quantity, bool)
+	run        func(values []int64) output // returns the module's result with the given parameters
 }
 
-// A quantity is a measured value with its expanded uncertainty, which is 0 if the module states none.
-type quantity struct{ value, uncertainty int64 }
+func (m *measurement) certified() output { return m.run(m.parameters.values) }
+
+// recalculated returns the result with the right parameters, and false if the module cannot be run with them. The
+// meter signed its sample rate, so a sample cannot be recalculated with another.
+func (m *measurement) recalculated(right *statement) (output, bool) {
+	if right == nil || right.other || right.rate != m.parameters.rate {
+		return output{}, false
+	}
+	return m.run(right.values), true
+}
 
 // A history is the statements of a ledger, in order. The first is the founding configuration.
 type history []*statement
@@ -387,9 +400,9 @@ func (h history) judge(m *measurement, tabled bool) answer {
 		a.caveats = append(a.caveats, "registrationCorrected")
 	}
 
-	result, measured := m.run(m.parameters.values)
+	result := m.certified()
 	switch {
-	case !measured:
+	case !result.measured():
 		a.outcome = "refused"
 	case m.late:
 		a.outcome = "late"
@@ -398,34 +411,23 @@ func (h history) judge(m *measurement, tabled bool) answer {
 	case len(contesting) > 0:
 		a.outcome = "contested"
 	case !corrected:
-		a.outcome, a.use, a.value = "unchallenged", "certified", result.value
+		a.outcome, a.use, a.value = "unchallenged", "certified", result.numbers[0]
 	default:
-		// The meter signed its sample rate, so a sample cannot be recalculated with another.
-		if a.outcome = "corrected"; right != nil && !right.other && right.rate == m.parameters.rate {
-			if result, measured = m.run(right.values); measured {
-				a.use, a.value = "recalculated", result.value
-			}
+		a.outcome = "corrected"
+		if again, ran := m.recalculated(right); ran && again.measured() {
+			result = again
+			a.use = "recalculated"
+			a.value = again.numbers[0]
 		}
 	}
-	if a.use == "none" || !tabled {
+	if a.use == "none" || !tabled || right.table == "" {
 		return a
 	}
-	switch inForce := h.tableAt(right.table, m.captured); {
-	case right.table == "":
-	case inForce == nil: // the parameters demand a tolerance, and there is none to deduct
+	inForce := h.tableAt(right.table, m.captured)
+	if inForce == nil { // the parameters demand a tolerance, and there is none to deduct
 		return a.withoutValue()
-	case inForce.stated && inForce.scale != 0:
-	case inForce.stated:
-		a.considered = a.value / 1000 * 1000
-	case inForce.scale != 0: // the tolerance cannot be deducted
-		return a.withoutValue()
-	case result.uncertainty > inForce.deduct:
-		a = a.withoutValue()
-		a.uncertain = true
-	default:
-		a.considered = (a.value - inForce.deduct) / 1000 * 1000
 	}
-	return a
+	return a.under(inForce, result)
 }
 
 // tableAt returns the version of a national table that is in force at a time, or nil.

@@ -29,14 +29,22 @@ func needPython(t *testing.T) {
 func TestPythonAgreesOnGeneratedHistories(t *testing.T) {
 	testtier.Integration(t)
 	needPython(t)
-	explore(t, 4, func(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
-		s := serve(tb, instrument, version)
-		return s.world, func(last bool) {
-			if last {
-				s.checkPython()
-			}
+	explore(t, 4, openPython)
+}
+
+func TestPythonAgreesOnGeneratedInstruments(t *testing.T) {
+	testtier.Integration(t)
+	needPython(t)
+	exploreWith(t, anyGenerated, 4, openPython)
+}
+
+func openPython(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
+	s := serve(tb, instrument, version)
+	return s.world, func(last bool) {
+		if last {
+			s.checkPython()
 		}
-	})
+	}
 }
 
 func TestPythonRecalculatesACorrectionOfACorrection(t *testing.T) {

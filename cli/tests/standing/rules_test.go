@@ -252,7 +252,7 @@ func (h history) sound(s *statement, now int64) (sound, known bool) {
 		return true, true
 	case table:
 		before := h.decisions().newest(func(old *statement) bool { return old.subject == s.subject && old.at < s.at })
-		return s.at > now+futureBound && (before == nil || before.scale == s.scale), len(h.chain(s.subject)) < 64
+		return s.at > now+futureBound && (before == nil || before.value == s.value), len(h.chain(s.subject)) < 64
 	case approved, planned:
 		return !withdrawn && s.valid.until >= now, true
 	case moduleSuspend, withdraw:

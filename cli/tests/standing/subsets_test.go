@@ -63,7 +63,8 @@ func (s *served) offline(m *measurement) answer {
 	a := s.want(m)
 	config, err := state.GetConfig(s.Store)
 	s.must(err)
-	if a.use == "none" && a.outcome != "unchallenged" || config.CommitsToRegister(s.Store.Head().Height) {
+	needsTable := a.use != "none" || a.outcome == "unchallenged" || a.uncertain
+	if !needsTable || config.CommitsToRegister(s.Store.Head().Height) {
 		return a
 	}
 	right, _ := s.rightParameters(m)
@@ -194,6 +195,9 @@ func (s *served) subsetsOnThePage(subsets []*selection) {
 		q := page.Question{Name: f.name, Content: f.content(f.kinds[0]), Standing: f.content("standing"),
 			Register: f.content("register"), Table: f.content("table"), Renewal: f.content("renewal"),
 			Trust: s.read("trust"), Runner: s}
+		if s.instrument.Name == generated {
+			q.Module = s.instrument.Current().Bytes()
+		}
 		got := page.Check(q)
 		s.agreeOffline("the check page", f, resultOf(got.Assessment, got.Summary))
 		got = page.Check(s.withToday(ask, q))
@@ -224,7 +228,7 @@ func (s *served) subsetsInPython(subsets []*selection) {
 // exploreSubsets generates histories. It checks the files of the first measurement as they were after its round,
 // with a later renewal, and the final files of one measurement for each kind of answer.
 func exploreSubsets(t *testing.T, fixed int, check func(*served, []*selection)) {
-	explore(t, fixed, func(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
+	exploreWith(t, anyInstrument, fixed, func(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
 		s := serve(tb, instrument, version)
 		var editions []*edition
 		return s.world, func(last bool) {
@@ -239,7 +243,8 @@ func exploreSubsets(t *testing.T, fixed int, check func(*served, []*selection)) 
 			for _, m := range s.measurements {
 				a := s.want(m)
 				right, _ := s.rightParameters(m)
-				kind := fmt.Sprint(a.outcome, a.use, a.considered == 0, right != nil && right.table != m.parameters.table)
+				kind := fmt.Sprint(a.outcome, a.use, a.considered == 0, m.certified().defect() == "",
+					right != nil && right.table != m.parameters.table)
 				if !seen[kind] {
 					editions = append(editions, s.fetchEdition(m))
 				}

@@ -71,7 +71,7 @@ func (s *served) watch() func(last bool) {
 // anyAge is a value of --stale that accepts the world's clock, which is in the past.
 const anyAge = "36500d"
 
-// The tests share one tree of commands, because cobra never frees a tree whose flags have completions.
+// The tests share one tree of commands, in which they look up flags.
 var (
 	commandTree   = command.Tree()
 	commandTreeMu sync.Mutex // Find changes the commands' flag sets
@@ -176,6 +176,7 @@ func (s *served) checkFiles() {
 		s.lacre("bundle get %s %d --out %s", m.meter, m.counter, file)
 		got := one[verdict](s, "receipt verify %s", file)
 		s.agree("receipt verify", m, answerOf(&got.Assessment, got.Summary), want)
+		s.checkSummary("receipt verify", m, &got.Assessment, got.Summary)
 
 		report, _ := s.lacre("receipt report %s", file)
 		shown := regexp.MustCompile(`(?s)data-outcome="(\w+)".*?registered at (km \d+)`).FindStringSubmatch(report)
@@ -217,8 +218,10 @@ func (s *served) checkLists() {
 		s.agree("rows", nil, []int{len(rows), len(values.GetMeasurements())}, []int{len(own), len(own)})
 		for i, m := range own {
 			s.agree("meter measurements", m, answerOf(&rows[i].Assessment, nil), s.want(m).listed())
+			s.checkReading(m, &rows[i].Reading)
 			s.agree("ListMeasuredValues", m, values.GetMeasurements()[i].GetAgainst(), rows[i].Against)
 		}
+		s.checkTotal(meter.ID)
 		var warned, outdated int64
 		for _, n := range stale[meter.ID] {
 			warned += number(n)
@@ -299,8 +302,7 @@ func (s *served) checkBills() {
 		energy, worst := map[string]int64{}, ""
 		for _, m := range s.of(meter.ID) {
 			if a := s.want(m); slices.Contains([]string{"unchallenged", "corrected", "contested"}, a.outcome) {
-				result, _ := m.run(m.parameters.values)
-				if energy[a.outcome] += result.value; worst == "" || a.outcome < worst {
+				if energy[a.outcome] += m.certified().numbers[0]; worst == "" || a.outcome < worst {
 					worst = a.outcome // the alphabet happens to give the order of precedence
 				}
 			}
@@ -443,6 +445,7 @@ func (s *served) checkSite() {
 		ask("/api/bundle", fmt.Sprintf(`{"code": %q, "register": true}`, code), &files)
 		got, want := s.checkPage(ask, files.Bundle, nil, files.Register), s.offline(m)
 		s.agree("check page", m, answerOf(got.Assessment, got.Summary), want)
+		s.checkSummary("check page", m, got.Assessment, got.Summary)
 
 		// A meter's page is about times, not records. It assumes a real measurement that was delivered at once.
 		if m.recorded != m.captured || m.period != (span{}) || want.outcome == "refused" || want.outcome == "canary" ||

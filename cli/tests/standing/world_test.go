@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
+	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	_ "github.com/lacre-metrology/lacre/algorithms/all" // fills the registry of instruments
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/interval"
@@ -116,6 +117,9 @@ func found(tb testing.TB, name string, version uint32, spki func(node string) []
 	n.Store, n.Algorithm = statetest.NewStore(), w.instrument.Current().Digest
 	n.Apply(block)
 	w.log("# a network at record version %d with the instrument %s", version, name)
+	if w.instrument.Name == generated {
+		w.log("# its values are %v", w.instrument.Current().Values)
+	}
 	return w
 }
 
@@ -279,22 +283,26 @@ func (w *world) publish(id string, deduct, from int64) *statement {
 	return w.publishScaled(id, statement{at: from, deduct: deduct})
 }
 
-// publishScaled is like publish, and can give the table another scale.
+// publishScaled is like publish, and can give the table another scale, name or unit.
 func (w *world) publishScaled(id string, s statement) *statement {
 	m := w.Table(id)
 	m.Bands = []*recordv1.ErrorBand{{Absolute: s.deduct}}
-	m.Step = 1000
+	if s.ppm != 0 {
+		m.Bands = []*recordv1.ErrorBand{{RelativePpm: uint32(s.ppm)}}
+	}
+	m.Step = tableStep
 	m.ErrorOnlyStated = s.stated
 	if measured := w.instrument.Current().Values[0]; w.tabled() {
-		m.Value = measured.Name
-		m.Unit = measured.Unit
+		m.Value = cmp.Or(s.value.Name, measured.Name)
+		m.Unit = cmp.Or(s.value.Unit, measured.Unit)
 		m.Scale = int32(measured.Scale)
 	}
 	m.Scale += s.scale
 	m.ValidFromUnixNano = s.at
 	s.kind = table
-	return w.state(&s, m, "table draft %s-deduct-%de%d.json --from %s  # only stated: %t", id, s.deduct, m.Scale,
-		moment(s.at), s.stated)
+	s.value = schema.Field{Name: m.Value, Unit: m.Unit, Scale: int(m.Scale)}
+	return w.state(&s, m, "table draft %s.json --from %s  # %s in 1e%d %s, error %d or %d ppm, only stated: %t", id,
+		moment(s.at), m.Value, m.Scale, m.Unit, s.deduct, s.ppm, s.stated)
 }
 
 // rateOf returns the sample rate of a registration or of parameters.
@@ -330,7 +338,7 @@ func (w *world) settings(set int64) []int64 {
 			values[1] = 165_000
 		}
 	case generated:
-		values[gainIndex(w.instrument.Current().Definition)] = 1013 - 90*set
+		values[selectorIndex(w.instrument.Current().Definition)] = set
 	case "interval":
 		values[interval.ParameterLength], values[interval.ParameterCorrection] = 1, 1000*set
 	default:
@@ -455,8 +463,7 @@ func (w *world) record(m *meter, variant int, by int64) *recording {
 	case "speed":
 		r.channels = vehicles()[variant]
 	case generated:
-		pulses := []int16{60, 80, 99, 138, -1}[variant]
-		r.channels = [][]int16{{pulses, 0}}
+		return w.invent(m, variant, period)
 	case "interval":
 		s := interval.Sample{StartMinute: uint32(from / minute)}
 		for range (period.until - from) / minute {
@@ -479,6 +486,11 @@ func (w *world) record(m *meter, variant int, by int64) *recording {
 		r.channels, err = ocmf.Samples(read.Extract())
 		w.must(err)
 	}
+	return w.encoded(r)
+}
+
+// encoded adds the raw vector to a recording.
+func (w *world) encoded(r *recording) *recording {
 	var err error
 	r.raw, err = vector.Encode(recordv1.Encoding_ENCODING_INT16, r.channels)
 	w.must(err)
@@ -524,20 +536,13 @@ func (w *world) deliver(s *signed) *measurement {
 	m := &measurement{signal: signal{h.MeterID, h.Counter, h.RawDigest}, captured: h.CapturedAtUnixNano,
 		period: s.period, unusable: s.unusable, late: w.now()-h.CapturedAtUnixNano > lateness,
 		parameters: w.parametersAt(h.MeterID, h.CapturedAtUnixNano)}
-	m.run = func(values []int64) (quantity, bool) {
+	m.run = func(values []int64) output {
 		encoded, _ := w.run(w.input(s.recording, h.SampleRateMillihertz, values))
 		result, err := claim.ParseResult(encoded)
 		w.must(err)
-		if result.Code != abi.CodeValid {
-			return quantity{}, false
-		}
-		q := quantity{value: result.Values[0]}
-		if w.instrument.Name == "speed" {
-			q.uncertainty = result.Values[1]
-		}
-		return q, true
+		return output{fields: w.instrument.Current().Values, code: result.Code, numbers: result.Values}
 	}
-	if _, measured := m.run(m.parameters.values); !measured {
+	if !m.certified().measured() {
 		m.period, m.unusable = span{}, false // the values of a refusal are only diagnostics
 	}
 	if !w.submit(s, m) {
@@ -549,6 +554,12 @@ func (w *world) deliver(s *signed) *measurement {
 		m.counter, m.raw[:2], moment(m.captured))
 	if m.period != (span{}) {
 		line += ", " + m.period.String()
+	}
+	if w.instrument.Name == generated {
+		for set := range int64(slots) {
+			o := m.run(w.settings(set))
+			line += fmt.Sprintf(", code %d %v", o.code, o.numbers)
+		}
 	}
 	w.log("%s", line)
 	return m
