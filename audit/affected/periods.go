@@ -85,6 +85,9 @@ func coveredBy(r *measurements.Row) receipt.Span {
 	if !receipt.StatesPeriod(r.Fields) {
 		return receipt.Span{From: r.CapturedAtUnixNano, Until: r.EndsAtUnixNano}
 	}
+	if r.Refused { // also for an invalid result, whose record has the code of a valid one
+		return receipt.Span{}
+	}
 	period, has := receipt.PeriodOf(r.Fields, r.Measurement.Result, r.CapturedAtUnixNano)
 	if has && period.Empty() {
 		return receipt.Span{Until: r.CapturedAtUnixNano}
