@@ -58,6 +58,22 @@ type Place struct {
 	// unconsidered is set if the row has no considered value. Earlier releases showed such a row as usable even if
 	// its parameters name a national table.
 	unconsidered bool
+	// lacksUncertainty is set if the row has no uncertainty in the unit of its considered value. Earlier releases
+	// ignored an uncertainty that needs a conversion, or has another name.
+	lacksUncertainty bool
+	// invalid is set if one of the row's values may make the result invalid. Earlier releases showed such a row as
+	// usable.
+	invalid bool
+}
+
+// mayBeInvalid reports whether a decimal value may be an extreme of int64 or a negative uncertainty. The name may be
+// followed by a unit.
+func mayBeInvalid(name, decimal string) bool {
+	if strings.Contains(name, approval.UncertaintySuffix) && strings.HasPrefix(decimal, "-") {
+		return true
+	}
+	const extremeDigits = "922337203685477580" // all but the last digit of both extremes
+	return strings.Contains(strings.Replace(decimal, ".", "", 1), extremeDigits)
 }
 
 // mayExceed reports whether a decimal uncertainty may exceed a decimal permissible error. Either may be empty.
@@ -207,10 +223,15 @@ func (c *CSV) again(line []byte) (*Place, error) {
 	if i := slices.Index(c.header, uncertaintyColumn(cell("considered_of"))); i >= 0 {
 		uncertainty = cells[i]
 	}
+	invalid := false
+	for i := len(leading); i < end-len(c.trailing); i++ {
+		invalid = invalid || mayBeInvalid(c.header[i], cells[i])
+	}
 	// Clone the strings so that the line is not retained.
 	return &Place{Meter: strings.Clone(cells[0]), Counter: counter, CapturedAt: strings.Clone(cells[2]), Record: record,
 		Usable: usable, uncertain: mayExceed(uncertainty, cell("permissible_error")),
-		unconsidered: cell("considered") == ""}, errors.Join(badCounter, badRecord)
+		unconsidered: cell("considered") == "", lacksUncertainty: uncertainty == "", invalid: invalid,
+	}, errors.Join(badCounter, badRecord)
 }
 
 // uncertaintyColumn returns the heading of the uncertainty that belongs to a value's heading.
@@ -224,6 +245,7 @@ func againJSON(line []byte) (*Place, error) {
 		Place
 		Refused, Late bool
 		Against       []string
+		Measured      []struct{ Name, Text string }
 		Considered    struct{ Considered, ExpandedUncertainty, PermissibleError string }
 		Assessment    *struct{ Use receipt.ValueKind } // earlier releases wrote none
 	}
@@ -237,6 +259,10 @@ func againJSON(line []byte) (*Place, error) {
 	}
 	place.uncertain = mayExceed(row.Considered.ExpandedUncertainty, row.Considered.PermissibleError)
 	place.unconsidered = row.Considered.Considered == ""
+	place.lacksUncertainty = row.Considered.ExpandedUncertainty == ""
+	for _, v := range row.Measured {
+		place.invalid = place.invalid || mayBeInvalid(v.Name, v.Text)
+	}
 	if place.Meter == "" {
 		return nil, errors.New("it names no meter")
 	}

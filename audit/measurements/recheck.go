@@ -7,13 +7,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 )
 
 // Stale names rows that a file shows as usable although later statements object to them, or although they are
-// too uncertain.
+// invalid or too uncertain.
 type Stale struct {
 	Meter    string          `json:"meter"`
 	Outcome  receipt.Outcome `json:"outcome"`
@@ -131,13 +132,16 @@ func (r *Reader) reassess(ctx context.Context, like *Row, places []Place,
 	}
 	_, periods := receipt.PeriodOf(like.Fields, m.Result, like.CapturedAtUnixNano)
 	namesTable := like.Considered.Table != nil || like.Considered.AbsentTable() != ""
+	comparesUncertainty := namesTable && slices.ContainsFunc(like.Fields, approval.Field.MentionsUncertainty)
+	allInvalid := (&approval.Schema{Values: like.Fields}).WhyPeriodUnreadable() != ""
 	var again Counters // the file lacks their periods, their raw digests or their tables
 	for _, p := range places {
 		captured, err := time.Parse(time.RFC3339Nano, p.CapturedAt)
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("counter %d in the file: %w", p.Counter, err)
-		case periods, p.uncertain, p.unconsidered && namesTable, reveals.Tested(m.Sample.MeterID, p.Counter):
+		case allInvalid, p.invalid, p.lacksUncertainty && comparesUncertainty,
+			periods, p.uncertain, p.unconsidered && namesTable, reveals.Tested(m.Sample.MeterID, p.Counter):
 			again = again.With(Span{p.Counter, p.Counter})
 		default:
 			note(p.Counter, receipt.Assess(receipt.Facts{Verdict: receipt.Verified,
