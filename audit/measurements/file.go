@@ -228,7 +228,8 @@ func (c *CSV) again(line []byte) (*Place, error) {
 		invalid = invalid || mayBeInvalid(c.header[i], cells[i])
 	}
 	// Clone the strings so that the line is not retained.
-	return &Place{Meter: strings.Clone(cells[0]), Counter: counter, CapturedAt: strings.Clone(cells[2]), Record: record,
+	return &Place{
+		Meter: strings.Clone(cells[0]), Counter: counter, CapturedAt: strings.Clone(cells[2]), Record: record,
 		Usable: usable, uncertain: mayExceed(uncertainty, cell("permissible_error")),
 		unconsidered: cell("considered") == "", lacksUncertainty: uncertainty == "", invalid: invalid,
 	}, errors.Join(badCounter, badRecord)

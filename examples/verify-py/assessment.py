@@ -66,7 +66,8 @@ class Result(NamedTuple):
         return None
 
     def mentions_uncertainty(self) -> bool:
-        return any("uncertainty" in field["name"].lower() for field in self.fields)
+        # Python would lower the dotted capital I of Turkish to two characters.
+        return any("uncertainty" in field["name"].replace("\u0130", "i").lower() for field in self.fields)
 
     def clocks(self) -> tuple[int, int]:
         return self.get("begun_clock") or 0, self.get("ended_clock") or 0

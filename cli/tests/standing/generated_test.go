@@ -121,7 +121,7 @@ func (d dice) uncertaintyOf(value schema.Field) schema.Field {
 	case 10:
 		f.Unit = oneOf(d, "%", "1", "mm")
 	default:
-		f.Name = oneOf(d, value.Name+"_uncertainty", value.Name+"_Expanded_Uncertainty", "UNCERTAINTY",
+		f.Name = oneOf(d, value.Name+"_uncertainty", value.Name+"_Expanded_Uncertainty", "UNCERTAİNTY",
 			strings.ToUpper(value.Name)+uncertaintySuffix, f.Name+" ")
 	}
 	return f

@@ -185,11 +185,11 @@ func (j *job) check() {
 			j.column("SELECT refusal IS 'INVALID_RESULT' FROM measurements WHERE record = ?", m.index)[0] == "1",
 			m.certified().defect() != "")
 		if want.outcome == "refused" || want.outcome == "unchallenged" && want.use == "none" {
-			got := j.column("SELECT considered FROM measurements WHERE record = ? AND considered IS NOT NULL", m.index)
+			got := j.column("SELECT considered FROM measurements WHERE record = ? AND considered NOTNULL", m.index)
 			j.agree("the considered value", m, got, []string{})
 		}
 		if want.outcome == "unchallenged" {
-			got := j.column("SELECT record FROM measurements WHERE record = ? AND caveats LIKE '%tooUncertain%'", m.index)
+			got := j.column("SELECT 1 FROM measurements WHERE record = ? AND caveats LIKE '%tooUncertain%'", m.index)
 			j.agree("whether the mirror calls the value too uncertain", m, len(got) > 0, want.uncertain)
 		}
 		if want.use == "certified" && want.considered != 0 {

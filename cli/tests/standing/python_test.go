@@ -10,8 +10,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
+	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/testseed"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/testing/testneed"
 	"github.com/lacre-metrology/lacre/internal/testing/testshort"
 	"github.com/lacre-metrology/lacre/internal/testing/testtier"
@@ -29,20 +33,70 @@ func needPython(t *testing.T) {
 func TestPythonAgreesOnGeneratedHistories(t *testing.T) {
 	testtier.Integration(t)
 	needPython(t)
-	explore(t, 4, openPython)
+	exploreWith(t, anyInstrument, 4, func(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
+		s := serve(tb, instrument, version)
+		return s.world, func(last bool) {
+			if last {
+				s.checkPython()
+			}
+		}
+	})
 }
 
-func TestPythonAgreesOnGeneratedInstruments(t *testing.T) {
+// applyTables is a Python program that judges the result on each line of its input under that line's table.
+const applyTables = `
+import json, sys
+import assessment
+for line in sys.stdin:
+    case = json.loads(line)
+    result = assessment.Result(0, case["values"], case["fields"])
+    choice = assessment.Choice() if result.refused() else assessment.apply_table("certified", result, case["table"])
+    considered = choice.value and choice.value["considered"] or 0
+    print(json.dumps([result.refused(), choice.use, choice.too_uncertain, considered]).replace(" ", ""))
+`
+
+// A history takes seconds in Python, so this test gives it many more schemas and results without a ledger.
+func TestPythonAgreesOnGeneratedResults(t *testing.T) {
 	testtier.Integration(t)
 	needPython(t)
-	exploreWith(t, anyGenerated, 4, openPython)
-}
+	d := diceFor(testseed.New(t))
+	var cases, want []string
+	for range 5000 {
+		fields := d.values()
+		table := &statement{value: fields[0], deduct: 7000, ppm: d.Int64N(2) * 23_457, stated: d.oneIn(6)}
+		o := d.output(fields, 120_000, table)
+		a := answer{use: "none"}
+		if o.measured() {
+			a = answer{use: "certified"}.under(table, o)
+		}
+		want = append(want, fmt.Sprintf("[%t,%q,%t,%d]", !o.measured(), a.use, a.uncertain, a.considered))
 
-func openPython(tb testing.TB, instrument string, version uint32) (*world, func(bool)) {
-	s := serve(tb, instrument, version)
-	return s.world, func(last bool) {
-		if last {
-			s.checkPython()
+		band := map[string]int64{"up_to": 0, "absolute": table.deduct, "relative_ppm": table.ppm}
+		if table.ppm != 0 {
+			band["absolute"] = 0
+		}
+		line, err := json.Marshal(map[string]any{
+			"fields": approval.SchemaOf(schema.Definition{Values: fields}).Values, "values": o.numbers,
+			"table": map[string]any{"value": table.value.Name, "unit": table.value.Unit, "scale": table.value.Scale,
+				"bands": []any{band}, "rounding": recordv1.Rounding_ROUNDING_DOWN, "step": tableStep,
+				"error_only_stated": table.stated}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		cases = append(cases, string(line))
+	}
+
+	cmd := exec.CommandContext(t.Context(), python, "-B", "-X", "utf8", "-c", applyTables)
+	cmd.Dir = "../../../examples/verify-py"
+	cmd.Stdin = strings.NewReader(strings.Join(cases, "\n"))
+	out, err := cmd.CombinedOutput()
+	got := strings.Fields(string(out))
+	if err != nil || len(got) != len(want) {
+		t.Fatalf("%d answers to %d cases: %v\n%s", len(got), len(want), err, out[max(0, len(out)-1000):])
+	}
+	for i := range want {
+		if got[i] != want[i] {
+			t.Fatalf("%s\nrefused, use, too uncertain and considered: got %s, want %s", cases[i], got[i], want[i])
 		}
 	}
 }

@@ -3,9 +3,14 @@ package standing
 // This file compares what the surfaces show of a module's result, besides the value to use.
 
 import (
+	"encoding/csv"
+	"encoding/json"
+	"fmt"
 	"math"
 	"math/big"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
@@ -119,13 +124,15 @@ func (s *served) checkTotal(meter string) {
 		}
 	}
 	got := one[measurements.Totals](s, "meter measurements %s --sum %s", meter, field.Name)
-	s.agree("the total of "+meter, nil, []any{got.Sums[0].Sum, got.Refused}, []any{sum.FloatString(-field.Scale), refused})
+	s.agree("the total of "+meter, nil, []any{got.Sums[0].Sum, got.Refused},
+		[]any{sum.FloatString(-field.Scale), refused})
 }
 
 var volume = schema.Field{Name: "volume", Unit: "L", Scale: -3}
 
 // fixedSchemas has the values of the generated instruments that tests name.
 var fixedSchemas = map[string][]schema.Field{
+	"plain":    {volume, {Name: "volume" + uncertaintySuffix, Unit: "L", Scale: -3}},
 	"coarser":  {volume, {Name: "volume" + uncertaintySuffix, Unit: "m³", Scale: -4}},
 	"relative": {volume, {Name: "volume" + uncertaintySuffix, Unit: "%", Scale: -1}},
 	"in ms": {volume, {Name: schema.BegunAt, Unit: schema.UnixTime, Scale: -3},
@@ -139,15 +146,10 @@ var nonsense = []struct {
 	results [][][]int64
 	want    []string // the outcome and use of each
 }{
-	{"coarser", [][][]int64{
-		{{120_000, 70}},
-		{{120_000, 71}},
-		{{120_000, 1 << 62}},
-		{{120_000, -1}},
-		{{math.MaxInt64, 1}},
-		{{120_000, 1}, {110_000}},
-	}, []string{"unchallenged certified", "unchallenged none", "unchallenged none", "refused none", "refused none",
-		"corrected none"}},
+	{"plain", [][][]int64{{{120_000, 1}}, {{120_000, -1}}, {{math.MaxInt64, 1}}, {{120_000, 1}, {110_000}}},
+		[]string{"unchallenged certified", "refused none", "refused none", "corrected none"}},
+	{"coarser", [][][]int64{{{120_000, 70}}, {{120_000, 71}}, {{120_000, 1 << 62}}},
+		[]string{"unchallenged certified", "unchallenged none", "unchallenged none"}},
 	{"relative", [][][]int64{{{120_000, 250}}}, []string{"unchallenged none"}},
 	{"in ms", [][][]int64{{{120_000, founded / 1e6, founded / 1e6}}}, []string{"refused none"}},
 }
@@ -181,6 +183,68 @@ func TestNoSurfaceUsesANonsensicalResult(t *testing.T) {
 	testtier.Integration(t)
 	prepare(t)
 	exploreNonsense(t, (*served).watch)
+}
+
+// Earlier releases exported these results as usable, and showed no uncertainty that needs a conversion.
+func TestAnExportWarnsOfTheNonsenseInAnEarlierFile(t *testing.T) {
+	testtier.Integration(t)
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	exploreNonsense(t, func(s *served) func(bool) {
+		return func(bool) {
+			var want int64
+			for _, m := range s.measurements {
+				if s.want(m).use != "certified" {
+					want++
+				}
+			}
+			for format, content := range map[string][]byte{"json": s.earlierJSON(), "csv": s.earlierCSV()} {
+				_, said := s.lacre("meter measurements m-1 --%s --out %s", format, s.write("earlier."+format, content))
+				var warned int64
+				for _, found := range regexp.MustCompile(`\((\d+) in all\)`).FindAllStringSubmatch(said, -1) {
+					warned += number(found[1])
+				}
+				s.agree("outdated rows in "+format, nil, warned, want)
+			}
+		}
+	})
+}
+
+// earlierJSON returns an export of meter m-1 in which every row is usable.
+func (s *served) earlierJSON() (file []byte) {
+	for _, row := range each[measurements.Row](s, "meter measurements m-1") {
+		row.Refused = false
+		row.Assessment.Use = receipt.CertifiedValue
+		row.Considered = receipt.Considered{Considered: "113.000", PermissibleError: "7"}
+		if len(row.Measured) == 2 && row.Measured[1].Unit == volume.Unit {
+			row.Considered.Uncertainty = row.Measured[1].Text
+		}
+		line, err := json.Marshal(row)
+		s.must(err)
+		file = fmt.Appendf(file, "%s\n", line)
+	}
+	return file
+}
+
+// earlierCSV is like earlierJSON for the other format.
+func (s *served) earlierCSV() []byte {
+	out, _ := s.lacre("meter measurements m-1 --csv")
+	rows, err := csv.NewReader(strings.NewReader(out)).ReadAll()
+	s.must(err)
+	header := rows[0]
+	for i, m := range s.measurements {
+		row := rows[1+i]
+		for name, cell := range map[string]string{"result": "VALID", "use": "certified", "considered": "113.000",
+			"considered_of": "volume (L)", "permissible_error": "7"} {
+			row[slices.Index(header, name)] = cell
+		}
+		o := m.certified()
+		for j, f := range o.fields {
+			row[slices.Index(header, "volume (L)")+j] = receipt.Decimal(o.numbers[j], f.Scale)
+		}
+	}
+	var file strings.Builder
+	s.must(csv.NewWriter(&file).WriteAll(rows))
+	return []byte(file.String())
 }
 
 func TestPythonUsesNoNonsensicalResult(t *testing.T) {
