@@ -124,7 +124,7 @@ func (g *grouping) takeRun(first *page) *run {
 func (g *grouping) nextPage(r *run) *page {
 	var closest *page
 	for _, p := range g.byNumber[r.last().FirstPage()+1] {
-		if p.taken || !r.sameMeter(p) || !g.mayShareSession(r.first(), p) {
+		if p.taken || !r.sameMeter(p) || !g.mayShareSession(r.first(), p) || r.endsAfter(p) {
 			continue
 		}
 		if closest == nil || r.prefers(p, closest) {
@@ -192,6 +192,10 @@ func (r *run) distanceTo(next *page) account.Distance {
 	}
 	return r.last().distanceTo(next)
 }
+
+// endsAfter reports whether synchronised clocks rule out that p was signed after the run's last page. It compares the
+// last readings, because p may repeat the session's begin.
+func (r *run) endsAfter(p *page) bool { return r.last().End().IsProvenLater(p.End()) }
 
 // prefers reports whether candidate is a better next page for the run than current.
 func (r *run) prefers(candidate, current *page) bool {

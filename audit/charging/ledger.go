@@ -15,6 +15,7 @@ type Ledger struct {
 	entries []*account.Entry
 	index   account.Index
 	starts  account.SessionStarts
+	summary summary
 	meter   int64 // digest of the serial number in the first valid session; 0 if unknown
 }
 
@@ -27,6 +28,7 @@ func (l *Ledger) Add(result abi.Output) {
 	}
 	l.entries = append(l.entries, &e)
 	l.index.Add(&e)
+	l.summary.note(&e)
 	if e.IsSession() {
 		l.starts.Add(e.Begin())
 	}
@@ -55,7 +57,7 @@ func (l *Ledger) MissingPages(waiting []*Record) []string {
 
 // Batch is the plan for some records of one station.
 type Batch struct {
-	Import  []Measurement // in the order of their pages
+	Import  []Measurement // in the order of their pages, except for pages that also wait
 	Known   int           // sessions that the ledger already has
 	Left    []Left        // records that can never be imported for this station
 	Waiting []*Record     // genuine records whose neighbouring pages are absent; pass them to Plan again
@@ -84,7 +86,8 @@ type Measurement struct {
 
 // Plan checks records against a station's registered parameters, which give its key and its module version, and
 // compares them with the ledger. It does not change l. Its cost grows with the records and only logarithmically with
-// the ledger, unless the station reuses page numbers very often. It fails only if the parameters are invalid.
+// the ledger, unless the station reuses page numbers very often, or has no running total and pages that wait behind
+// later ones. It fails only if the parameters are invalid.
 func (l *Ledger) Plan(parameters []int64, records []*Record) (*Batch, error) {
 	key, err := KeyOf(parameters)
 	if err != nil {
@@ -92,6 +95,7 @@ func (l *Ledger) Plan(parameters []int64, records []*Record) (*Batch, error) {
 	}
 	p := planner{
 		ledger:        l,
+		summary:       l.summary,
 		key:           key,
 		version1:      len(parameters) == ocmf.ParameterCount,
 		knownSessions: map[*account.Entry]bool{},
@@ -106,6 +110,7 @@ func (l *Ledger) Plan(parameters []int64, records []*Record) (*Batch, error) {
 	for _, r := range p.grouping.runs {
 		p.planRun(r)
 	}
+	p.recordNewlyHiddenRuns()
 	p.batch.Known = len(p.knownSessions)
 	return &p.batch, nil
 }

@@ -19,9 +19,13 @@ type planner struct {
 	version1 bool      // the station is registered with version 1.0.0 of the module
 	grouping *grouping // of the pages that are being planned
 
-	batch         Batch
-	planned       account.Index           // the results of batch.Import
-	knownSessions map[*account.Entry]bool // measured sessions to which some of the records belong
+	summary // of the ledger and of batch.Import
+
+	batch          Batch
+	plannedEntries []*account.Entry        // the results of batch.Import
+	planned        account.Index           // of plannedEntries
+	unrecordedRuns []*run                  // the runs that wait, and were not hidden when they were planned
+	knownSessions  map[*account.Entry]bool // measured sessions to which some of the records belong
 }
 
 // genuinePages returns the records that the station's key signed and that have a page number. It leaves out the others.
@@ -80,8 +84,9 @@ func (p *planner) dropKnownSessions(pages []*page) []*page {
 
 // planRun decides whether a run is known, is imported or must wait.
 func (p *planner) planRun(r *run) {
-	if !r.isWhole() && p.hidesBehindItsNumber(r.first()) && !p.staysIncomplete(r) {
-		p.planHiddenRun(r)
+	if !r.isWhole() && p.isHidden(r) && !p.staysIncomplete(r) {
+		p.recordPages(r)
+		p.batch.Waiting = append(p.batch.Waiting, recordsOf(r.pages)...)
 		return
 	}
 	entry := r.entry()
@@ -95,7 +100,7 @@ func (p *planner) planRun(r *run) {
 
 	var unmeasured []*page
 	for _, pg := range r.pages {
-		if !p.recognise(&pg.Entry, pg.belongsTo) {
+		if !p.recognisePage(pg) {
 			unmeasured = append(unmeasured, pg)
 		}
 	}
@@ -111,31 +116,7 @@ func (p *planner) planRun(r *run) {
 		waiting = r.pages
 	}
 	p.batch.Waiting = append(p.batch.Waiting, recordsOf(waiting)...)
-}
-
-// hidesBehindItsNumber reports whether the page has no running total, and has the number of another page that is on
-// the ledger and may be later. A bill would then find no gap in the page numbers while the page waits.
-func (p *planner) hidesBehindItsNumber(pg *page) bool {
-	if p.version1 || pg.Total().Present() {
-		return false
-	}
-	mayBeLater := func(e *account.Entry) bool {
-		isEarlier := e.End().Comparable(pg.Begin()) && e.End().Time <= pg.Begin().Time
-		return !isEarlier && !pg.belongsTo(e)
-	}
-	return p.findTransaction(pg.FirstPage(), mayBeLater) != nil
-}
-
-// planHiddenRun imports each new page of a run, so that bills notice it. The run also waits for the rest of its
-// session, which then supersedes those measurements.
-func (p *planner) planHiddenRun(r *run) {
-	for _, pg := range r.pages {
-		if !p.recognise(&pg.Entry, pg.belongsTo) {
-			alone := &run{pages: []*page{pg}, result: resultOf([]*Record{pg.record})}
-			p.addImport(p.measurementOf(alone))
-		}
-	}
-	p.batch.Waiting = append(p.batch.Waiting, recordsOf(r.pages)...)
+	p.unrecordedRuns = append(p.unrecordedRuns, r)
 }
 
 // planSession plans the import of a whole run, whose result is session. If version 1.0.0 measured the session with a
@@ -263,7 +244,13 @@ func (p *planner) hasFollowingPage(r *run) bool {
 		if e.Version1 && 0 < e.Import().Begin && e.Import().Begin < r.first().Import().Begin {
 			return false // so is that session, for which version 1.0.0 may report no total
 		}
-		return e.SameBegin(&r.first().Entry) || (begin.Comparable(e.Begin()) && p.inSequence(begin, e.Begin()))
+		if e.SameBegin(&r.first().Entry) {
+			return true
+		}
+		if e.Version1 && !p.hasRunningTotals(r.last()) && e.BegunAt() < r.last().End().Time {
+			return false // inSequence would ignore that time, because version 1.0.0 reports no state of the clock
+		}
+		return begin.Comparable(e.Begin()) && p.inSequence(begin, e.Begin())
 	}
 	if next := p.grouping.nextPage(r); next != nil && follows(&next.Entry) {
 		return true
@@ -312,7 +299,9 @@ func (p *planner) measurementOf(r *run) Measurement {
 
 func (p *planner) addImport(m Measurement) {
 	entry := account.EntryOf(m.Result)
+	p.plannedEntries = append(p.plannedEntries, &entry)
 	p.planned.Add(&entry)
+	p.note(&entry)
 	p.batch.Import = append(p.batch.Import, m)
 }
 
@@ -335,6 +324,17 @@ func (p *planner) recognise(entry *account.Entry, match func(*account.Entry) boo
 	}
 	p.countKnown(found)
 	return true
+}
+
+// recognisePage is like recognise, for a measurement that includes the page.
+func (p *planner) recognisePage(pg *page) bool {
+	return p.recognise(&pg.Entry, func(e *account.Entry) bool { return p.includes(e, pg) })
+}
+
+// includes reports whether the measurement e has the page. The filler of a session does not count: it has no end, so
+// it would match any later page with its numbers. The session itself has those numbers too.
+func (p *planner) includes(e *account.Entry, pg *page) bool {
+	return pg.belongsTo(e) && p.findTransaction(e.FirstPage(), e.Fills) == nil
 }
 
 // find is like account.Index.Find, for the measurements that are planned or on the ledger.

@@ -21,7 +21,6 @@ type truth struct {
 	endedAt, energy, export int64 // Unix seconds and Wh
 	void                    bool  // it has an error or no end
 	lost                    bool  // one of its records never arrives
-	unrecorded              bool  // one of its records is in no measurement
 	stray                   bool  // the running total rose between the session before and this one
 }
 
@@ -33,7 +32,7 @@ type world struct {
 
 	running, perSession, exports, driver bool // which registers and fields the records have
 	restartsOften                        bool // before about every other session; no page is lost
-	mayHideRestart                       bool // a bill may be wrong if its assumption noHiddenRestart is false
+	resetsTotal                          bool // the per-session register has the code of a running total
 
 	page, fiscal, now       int64
 	total, session, fedBack int64 // Wh
@@ -63,7 +62,8 @@ func (w *world) reading(reason, status string) string {
 	}
 	add(w.exports, "1-0:2.8.0", w.fedBack)
 	add(w.running, "1-0:1.8.0", w.total)
-	add(w.perSession, "01-00:B3.08.00*FF", w.session)
+	add(w.perSession && !w.resetsTotal, "01-00:B3.08.00*FF", w.session)
+	add(w.resetsTotal, "1-0:1.8.0", w.session)
 	return strings.Join(list, ",")
 }
 
@@ -184,9 +184,7 @@ func TestCompleteMeansThatTheArithmeticCloses(t *testing.T) {
 // Frequent restarts give many pages the same number, so a shuffled import often pairs a begin with the wrong end.
 func TestCompleteMeansThatTheArithmeticClosesAfterManyRestarts(t *testing.T) {
 	forEachStation(t, func(t *testing.T, rng *rand.Rand, i uint64) {
-		w := newRestartingWorld(t, rng, i%3 == 0)
-		w.mayHideRestart = true
-		w.check(rng, true)
+		newRestartingWorld(t, rng, i%3 == 0).check(rng, true)
 	})
 }
 
@@ -298,7 +296,6 @@ func (w *world) check(rng *rand.Rand, faulty bool) {
 			t.Errorf("session %d is billed %d times: %+v", i, billed[s], s)
 		}
 	}
-	w.markUnrecorded(m.imported)
 	w.checkPeriod(whole, 0, month(12), faulty)
 	sum := m.bill(0, month(1)).Registers[0].Amount + m.bill(month(5), 0).Registers[0].Amount
 	for n := 1; n < 5; n++ {
@@ -323,38 +320,11 @@ func (m *importer) expectWaitingRecordsToSettle() {
 	m.t.Errorf("%d waiting records are imported again and again", len(m.waiting))
 }
 
-func (w *world) markUnrecorded(imported []charging.Measurement) {
-	recorded := map[*charging.Record]bool{}
-	for _, one := range imported {
-		for _, r := range one.Records {
-			recorded[r] = true
-		}
-	}
-	for r, s := range w.owner {
-		s.unrecorded = s.unrecorded || !recorded[r]
-	}
-}
-
-// hidesRestart reports whether the bill names the assumption noHiddenRestart, and the ledger lacks a page of the
-// period. Without a running total, that ledger can be the same as a sound station's.
-func (w *world) hidesRestart(s *billing.Bill, from, until int64) bool {
-	isNamed := slices.ContainsFunc(s.Assumptions, func(a billing.Assumption) bool {
-		return a.ID == billing.NoHiddenRestart
-	})
-	lacksPage := slices.ContainsFunc(w.sessions, func(one *truth) bool {
-		return one.unrecorded && from <= one.endedAt && one.endedAt < until
-	})
-	return !w.running && isNamed && lacksPage
-}
-
 func (w *world) checkPeriod(s *billing.Bill, from, until int64, faulty bool) {
 	if !s.Complete {
 		if !faulty {
 			w.t.Errorf("no fault, but from %d the bill is incomplete: %+v", from, s)
 		}
-		return
-	}
-	if w.mayHideRestart && w.hidesRestart(s, from, until) {
 		return
 	}
 	var energy, export int64

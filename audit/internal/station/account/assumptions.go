@@ -56,7 +56,7 @@ func (c *checker) assumeTime(premise Premise, it *item, earliest, latest int64) 
 func (c *checker) assumeNothingBefore(first *item) {
 	premise := NoHiddenReset
 	// Version 1.0.0 does not name its register, so its total of zero may be that of a session after a restart.
-	if first.Version1 || !first.hasRunningTotals() {
+	if first.Version1 || !first.HasRunningTotals() {
 		premise = NoHiddenRestart
 	}
 	c.assumeAmount(premise, first, first, 0, first.earliestBegin)
@@ -102,7 +102,7 @@ func (c *checker) assumeAboutRecords(previous, it *item) {
 		if previous == nil && it.IsValid() && it.FirstPage() > 1 { // it may repeat the begin of an earlier record
 			c.assumeAmount(NoHiddenError, it, it, begun, it.latestEnd)
 		}
-	case !it.hasRunningTotals():
+	case !it.HasRunningTotals():
 		c.assumeAmount(NoHiddenRestart, it, it, begun, it.latestEnd)
 	case it.IsValid() && it.Import().Code.PerSession() && it.Total().rise() != it.ImportEnergy():
 		// The difference can be the loss in the cable, or the energy of other sessions.
@@ -117,12 +117,12 @@ func (c *checker) assumeAboutGaps() {
 	var a *item
 	for i, b := range c.items {
 		isInner := i > 0 && i < len(c.items)-1
-		if isInner && b.Code == ocmf2.NoSession && !b.hasRunningTotals() {
+		if isInner && b.Code == ocmf2.NoSession && !b.HasRunningTotals() {
 			continue // the totals before and after this reading are compared
 		}
 		switch {
 		case a == nil:
-		case !a.hasRunningTotals() || !b.hasRunningTotals():
+		case !a.HasRunningTotals() || !b.HasRunningTotals():
 			c.assumeAmount(NoHiddenRestart, a, b, a.earliestEnd, b.latestEnd)
 		case a.Version1 && b.Version1:
 			c.assumeAmount(ImportRegister, a, b, a.earliestEnd, b.latestEnd)
@@ -137,11 +137,11 @@ func (c *checker) assumeAboutGaps() {
 // isZeroBetween reports whether the running total is zero at the end of a and at the begin of b. It would be so after a
 // reset too, whatever the station had delivered since a.
 func isZeroBetween(a, b *item) bool {
-	return a.hasRunningTotals() && b.hasRunningTotals() && a.Total().End == 0 && b.Total().Begin == 0
+	return a.HasRunningTotals() && b.HasRunningTotals() && a.Total().End == 0 && b.Total().Begin == 0
 }
 
-// hasRunningTotals reports whether the entry has a running total for each direction that it measures.
-func (e *Entry) hasRunningTotals() bool {
+// HasRunningTotals reports whether the entry has a running total for each direction that it measures.
+func (e *Entry) HasRunningTotals() bool {
 	return e.Total().isRunningTotal() && (!e.Export().Present() || e.Export().isRunningTotal())
 }
 

@@ -88,7 +88,7 @@ func (c *checker) checkItem(i int) {
 	case it.isFragment():
 		// checkTotal reports any energy that running totals show.
 		// A total of zero proves nothing, because a reset may have followed.
-		if !hasTotal || !it.hasRunningTotals() || it.Total().End == 0 {
+		if !hasTotal || !it.HasRunningTotals() || it.Total().End == 0 {
 			c.reportUnknownEnergy(it, next)
 		}
 	case !it.IsValid() || it.Late:

@@ -108,10 +108,14 @@ func (e *Entry) contains(part *Entry) bool {
 }
 
 // isForeignFragment reports whether e is a fragment that has neither the begin nor the end of session. It matters only
-// without a running total, when the times of a wrong pair can span other sessions.
+// without a running total, when the times of a wrong pair can span other sessions. A total that begins at zero may
+// restart with each session.
 func (e *Entry) isForeignFragment(session *Entry) bool {
-	if !e.isFragment() || e.Version1 || session.Version1 || session.Total().Present() {
+	if !e.isFragment() || session.Total().Begin > 0 {
 		return false
+	}
+	if e.Version1 || session.Version1 { // a filler has only its first reading, which may be that of an inner page
+		return e.FirstPage() == session.FirstPage() && e.BegunAt() != session.BegunAt()
 	}
 	return e.BegunAt() != session.BegunAt() && e.EndedAt() != session.EndedAt()
 }

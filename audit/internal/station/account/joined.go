@@ -53,7 +53,7 @@ func (c *checker) reportSessionsJoinedInTime() {
 		index.Add(&it.Entry)
 	}
 	for _, session := range c.items {
-		if !session.IsSession() || !session.isMultiPage() || session.hasRunningTotals() {
+		if !session.IsSession() || !session.isMultiPage() || session.HasRunningTotals() {
 			continue
 		}
 		for other := range index.overlapping(&session.Entry) {

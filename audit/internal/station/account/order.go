@@ -251,7 +251,7 @@ func (l *linker) mayFollow(a, b *item) bool {
 		return false
 	}
 	totalContinues := a.End().Total == b.Begin().Total
-	if l.wasReset && !totalContinues && a.End().withoutTotal().RulesOutNext(b.Begin(), &l.starts) {
+	if l.wasReset && !totalContinues && a.End().WithoutTotal().RulesOutNext(b.Begin(), &l.starts) {
 		return false
 	}
 	return !a.End().RulesOutNext(b.Begin(), &l.starts) && !l.predecessorRulesOut(a, b)

@@ -75,7 +75,8 @@ func (e *Entry) usableTime(t int64) int64 {
 	return t
 }
 
-func (a Point) withoutTotal() Point { return Point{Time: a.Time, Clock: a.Clock} }
+// WithoutTotal returns the point with only its time.
+func (a Point) WithoutTotal() Point { return Point{Time: a.Time, Clock: a.Clock} }
 
 // fallsWithTime reports whether a point has a lower running total than an earlier one. It reorders points.
 func fallsWithTime(points []Point) bool {
@@ -140,6 +141,11 @@ func (a Point) RulesOutSameSession(b Point, starts ...*SessionStarts) bool {
 	}
 	earlierByTime := haveTimesOfOneRank(a, b) && a.Clock > unsynchronised && b.Time < a.Time-maxClockSlipSeconds
 	return a.Total == b.Total && earlierByTime
+}
+
+// IsProvenLater reports whether synchronised clocks show a to be later than b, by more than a clock may be set back.
+func (a Point) IsProvenLater(b Point) bool {
+	return haveTimes(a, b) && min(a.Clock, b.Clock) == synchronised && b.Time < a.Time-maxClockStepSeconds
 }
 
 // Distance measures how closely one reading follows another: by the running total first, then by the clock. The zero

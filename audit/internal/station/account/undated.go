@@ -20,7 +20,7 @@ func (c *checker) reportAmbiguousPlaces() {
 	}
 	for i := 1; i < len(c.items); i++ {
 		a, b := c.items[i-1], c.items[i]
-		if a.hasRunningTotals() && b.hasRunningTotals() {
+		if a.HasRunningTotals() && b.HasRunningTotals() {
 			continue
 		}
 		followsA := undated.Find(false, a.LastPage()+1, func(e *Entry) bool { return e != &b.Entry })

@@ -1,0 +1,103 @@
+package charging
+
+import (
+	"slices"
+
+	"github.com/lacre-metrology/lacre/audit/internal/station/account"
+)
+
+// A bill sees only the ledger, so a page may wait in the importer only while the ledger shows that something is missing
+// at its time. A running total shows that. So does a gap in the page numbers, or the lack of any later page. But after
+// a restart of the page counter, other pages can close that gap. This file finds such hidden pages, and records them.
+
+// isHidden reports whether a bill may be complete although a page of r is not on the ledger. Further measurements do
+// not change a result of true, unless they prove a running total. The run therefore keeps waiting once it is recorded.
+func (p *planner) isHidden(r *run) bool {
+	return slices.ContainsFunc(r.pages, func(pg *page) bool {
+		if pg.IsFiscal() || p.hasRunningTotals(pg) {
+			return false
+		}
+		isOwnSession := func(e *account.Entry) bool { return e.IsSession() && pg.belongsTo(e) }
+		if p.findTransaction(pg.FirstPage(), isOwnSession) != nil {
+			return false // only version 1.0.0 plans such a page
+		}
+		return p.sharesNumberWithLaterPage(pg) || p.isOvertakenAcrossRestart(pg)
+	})
+}
+
+// hasRunningTotals reports whether the page has a running total for each direction. Some stations give the code of a
+// running total to a register that restarts with each session, so a session must have begun above zero.
+func (p *planner) hasRunningTotals(pg *page) bool {
+	return p.beginsAboveZero && pg.HasRunningTotals()
+}
+
+// sharesNumberWithLaterPage reports whether a measurement has another page with the number of pg, and may be later.
+func (p *planner) sharesNumberWithLaterPage(pg *page) bool {
+	mayBeLater := func(e *account.Entry) bool {
+		end := e.End().WithoutTotal() // the register may restart with each session
+		isEarlier := end.Comparable(pg.Begin()) && end.Time <= pg.Begin().Time
+		return !isEarlier && !p.includes(e, pg)
+	}
+	return p.findTransaction(pg.FirstPage(), mayBeLater) != nil
+}
+
+// isOvertakenAcrossRestart reports whether a measurement is later than pg, and the number of pg contradicts its time:
+// an earlier measurement reaches that number, or a later one has a lower number. The ledger then need not have a gap at
+// that time.
+func (p *planner) isOvertakenAcrossRestart(pg *page) bool {
+	at := pg.End().Time
+	if at == 0 || at >= p.latestTime {
+		return false
+	}
+	contradictsNumber := func(e *account.Entry) bool {
+		endedAt := e.End().Time
+		if e.IsFiscal() || endedAt == 0 {
+			return false
+		}
+		if endedAt < at {
+			return e.LastPage() >= pg.FirstPage()
+		}
+		return endedAt > at && e.LastPage() < pg.FirstPage()
+	}
+	return slices.ContainsFunc(p.ledger.entries, contradictsNumber) ||
+		slices.ContainsFunc(p.plannedEntries, contradictsNumber)
+}
+
+// recordPages imports each new page of r by itself, so that bills notice it. The whole session later supersedes those
+// measurements.
+func (p *planner) recordPages(r *run) {
+	for _, pg := range r.pages {
+		if !p.recognisePage(pg) {
+			alone := &run{pages: []*page{pg}, result: resultOf([]*Record{pg.record})}
+			p.addImport(p.measurementOf(alone))
+		}
+	}
+}
+
+// recordNewlyHiddenRuns records the waiting runs that are hidden by measurements which were planned after them. The
+// importer may never plan again, if the station sends nothing more.
+func (p *planner) recordNewlyHiddenRuns() {
+	for planned := -1; planned < len(p.batch.Import); {
+		planned = len(p.batch.Import)
+		for _, r := range p.unrecordedRuns {
+			if p.isHidden(r) {
+				p.recordPages(r)
+			}
+		}
+	}
+}
+
+// A summary is what the search for hidden pages knows about all measurements of a station.
+type summary struct {
+	latestTime      int64 // of a transaction page, in Unix seconds
+	beginsAboveZero bool  // a session began with a running total above zero
+}
+
+func (s *summary) note(e *account.Entry) {
+	if !e.IsFiscal() {
+		s.latestTime = max(s.latestTime, e.End().Time)
+	}
+	if e.IsSession() && e.Total().Begin > 0 {
+		s.beginsAboveZero = true
+	}
+}
