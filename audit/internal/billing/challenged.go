@@ -24,7 +24,7 @@ type ChallengedPart struct {
 }
 
 // applyAssessments gives the bill the assessments and objections of its billed spans (stage 7). It changes no amount.
-func (b *billBuilder) applyAssessments() {
+func (b *billBuilder) applyAssessments() error {
 	for _, m := range b.meters {
 		for _, s := range m.billed {
 			if s.isLeadIn() || s.assessment == nil {
@@ -33,10 +33,13 @@ func (b *billBuilder) applyAssessments() {
 			b.bill.mergeAssessment(s.assessment)
 			switch s.assessment.Outcome {
 			case receipt.OutcomeContested, receipt.OutcomeCorrected:
-				b.addChallenged(s)
+				if err := b.addChallenged(s); err != nil {
+					return err
+				}
 			}
 		}
 	}
+	return nil
 }
 
 // mergeAssessment adds the caveats and objections of a to the bill, and keeps the more serious assessment.
@@ -65,7 +68,7 @@ var billedOutcomes = []receipt.Outcome{
 func seriousness(outcome receipt.Outcome) int { return slices.Index(billedOutcomes, outcome) }
 
 // addChallenged lists the contested or corrected span s, in the last part if s continues it.
-func (b *billBuilder) addChallenged(s meterSpan) {
+func (b *billBuilder) addChallenged(s meterSpan) error {
 	if !b.bill.Challenged.continuesWith(s) {
 		from := s.from
 		if !s.discrete {
@@ -82,9 +85,18 @@ func (b *billBuilder) addChallenged(s meterSpan) {
 	part := &b.bill.Challenged[len(b.bill.Challenged)-1]
 	part.Until = notation.Moment(min(s.until, b.until))
 	part.LastCounter = s.last
-	for i, f := range b.fields {
-		part.Amounts[i] = f.Value(part.Amounts[i].Number + s.amounts[i])
+
+	var sum pair
+	for i, amount := range part.Amounts {
+		sum[i] = amount.Number
 	}
+	if err := sum.add(s.amounts); err != nil {
+		return err
+	}
+	for i, f := range b.fields {
+		part.Amounts[i] = f.Value(sum[i])
+	}
+	return nil
 }
 
 // continuesWith reports whether s directly follows the last part, with the same meter and outcome.

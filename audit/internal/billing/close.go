@@ -72,7 +72,9 @@ func closeBill(o *Options, fields []approval.Field, meters []*billedMeter) (*Bil
 	}
 
 	// 7. Apply the objections.
-	b.applyAssessments()
+	if err := b.applyAssessments(); err != nil {
+		return nil, err
+	}
 
 	// 8. Decide whether the bill is complete.
 	b.decideCompleteness()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/heartbeat"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	header "github.com/lacre-metrology/lacre/core/sample"
@@ -49,16 +50,19 @@ func checkMayBeDelivery(row Row) error {
 	return nil
 }
 
-// A deliveryLog is the evidence that none of a meter's deliveries is missing. A delivery belongs to the period that
-// contains its capture time. Capture times never decrease with the counter (rule S2), so a sample that is not on the
-// ledger was captured between its neighbours. A heartbeat, in which the meter signs the time and its newest counter,
-// proves that no sample followed the last.
+// A deliveryLog is the evidence that none of a meter's deliveries is missing or repeated. A delivery belongs to the
+// period that contains its capture time. Capture times never decrease with the counter (rule S2), so a sample that is
+// not on the ledger was captured between its neighbours. A heartbeat, in which the meter signs the time and its newest
+// counter, proves that no sample followed the last.
 type deliveryLog struct {
 	heartbeat         *heartbeat.Heartbeat // the newest; may be nil
-	faults            []deliveryFault      // the lost samples of any period, and the invalid samples of this one
+	faults            []deliveryFault      // the lost samples of any period; the invalid or repeated ones of this one
 	conflicts         []deliveryFault      // the counters that were signed twice
 	conflictsUnproven bool                 // the replica could have hidden a conflict
 	canaries          []uint64             // the counters of the period's test signals
+
+	recordings  map[digest.Digest]*recording // for each raw vector, the sample that ends last
+	billedUntil int64                        // the latest end of a billed delivery
 
 	firstAt, lastAt int64  // the capture times of the first and the last sample that were read
 	lastCounter     uint64 // 0 if no sample was read
@@ -72,10 +76,19 @@ type deliveryFault struct {
 	why              string
 }
 
+// A recording is a sample that a later one may repeat.
+type recording struct {
+	counter     uint64
+	from, until int64
+	billed      bool
+	reported    bool // a fault states that it was sent twice
+}
+
 func newDeliveryLog(source Source) *deliveryLog {
 	d := &deliveryLog{
 		heartbeat:         source.Heartbeat,
 		conflictsUnproven: source.ConflictsUnproven,
+		recordings:        map[digest.Digest]*recording{},
 		firstAt:           math.MaxInt64,
 	}
 	for _, c := range source.Conflicts {
@@ -93,10 +106,13 @@ func (m *billedMeter) addDelivery(o *Options, row Row, s *sample) {
 	d := m.deliveries
 	d.lastRow = row
 	d.advance(s)
-	if !o.contains(s.from) {
+	if s.until < o.FromUnixNano {
 		return
 	}
+	own := &recording{counter: s.counter, from: s.from, until: s.until}
 	switch {
+	case !o.contains(s.from):
+		// It is not billed, but a billed delivery may have the same recording.
 	case s.assessment.Applies(receipt.OutcomeCanary):
 		d.canaries = append(d.canaries, s.counter)
 	case !s.isBillable():
@@ -117,8 +133,44 @@ func (m *billedMeter) addDelivery(o *Options, row Row, s *sample) {
 			count:       1,
 			discrete:    true,
 		})
+		own.billed = true
+		d.billedUntil = max(d.billedUntil, s.until)
+	}
+	d.addRecording(row.Measurement.Sample.RawDigest, own)
+}
+
+// addRecording reports own and an earlier sample if they have the same raw vector and overlap in time. Neither fact is
+// enough alone: two deliveries can have equal signals, and a sender may date a file at the time of sending.
+//
+// The ledger cannot show which of the two capture times is right, so each sample is a fault of its own period. That
+// also applies to a copy of a sample that is not billed, such as a test signal.
+func (d *deliveryLog) addRecording(rawDigest digest.Digest, own *recording) {
+	earlier := d.recordings[rawDigest]
+	if earlier != nil && own.from < earlier.until {
+		d.reportSentTwice(earlier, own.counter)
+		d.reportSentTwice(own, earlier.counter)
+	}
+	if earlier == nil || own.until >= earlier.until {
+		d.recordings[rawDigest] = own
 	}
 }
+
+// reportSentTwice records a fault for r if it is billed, and has no such fault yet.
+func (d *deliveryLog) reportSentTwice(r *recording, otherCounter uint64) {
+	if !r.billed || r.reported {
+		return
+	}
+	r.reported = true
+	d.faults = append(d.faults, deliveryFault{
+		counters: oneCounter(r.counter),
+		earliest: r.from,
+		latest:   r.from,
+		why:      fmt.Sprintf("sent twice: counter %d has the same raw vector, and overlaps it in time", otherCounter),
+	})
+}
+
+// mayRepeatBilled reports whether a sample that is captured at a time can overlap a billed delivery. d may be nil.
+func (d *deliveryLog) mayRepeatBilled(at int64) bool { return d != nil && at < d.billedUntil }
 
 // advance records what s proves about the samples that are not on the ledger.
 func (d *deliveryLog) advance(s *sample) {
@@ -195,7 +247,8 @@ func (d *deliveryLog) end() int64 {
 	return max(d.lastAt+1, d.heartbeat.AtUnixNano)
 }
 
-// checkDeliveries records every reason why the period may have a delivery of m that is not billed (stage 4).
+// checkDeliveries records every reason why the period may have a delivery of m that is not billed exactly once
+// (stage 4).
 func (b *billBuilder) checkDeliveries(m *billedMeter) {
 	d := m.deliveries
 	for _, fault := range slices.Concat(d.faults, d.conflicts) {

@@ -46,6 +46,7 @@ type pumpEvent struct {
 	// conflictsUnproven is the same for all events of a history.
 	conflictsUnproven bool
 	breaks            AssumptionID // the assumption that the event makes false, if any
+	resent            bool         // it repeats the recording of an earlier sample, and nothing flowed
 }
 
 var oddKinds = []string{"canary", "refused canary", "refused", "late", "contested", "conflict"}
@@ -86,6 +87,7 @@ func ownRow(counter uint64, start int, fields []approval.Field, values ...int64)
 	m.Approval = digest.Plain(fmt.Append(nil, fields))
 	m.Claim.Algorithm = m.Approval
 	m.Result.Values = values
+	m.Sample.RawDigest = digest.Plain(fmt.Append(nil, "recording ", counter))
 	if counter > 1 {
 		m.Sample.Previous = digest.Digest{1}
 	}
@@ -100,6 +102,11 @@ func (e *pumpEvent) measure(rng *rand.Rand, fields []approval.Field) {
 		values = append(values, steps)
 		e.truth[f.Name] = steps * int64(math.Pow10(f.Scale+unitPowers[f.Unit]))
 	}
+	e.setRow(fields, values...)
+}
+
+// setRow gives e the measurement that its kind calls for.
+func (e *pumpEvent) setRow(fields []approval.Field, values ...int64) {
 	e.row = ownRow(e.counter, e.minute, fields, values...)
 	if e.tested {
 		e.row.CanaryRisk = CanaryUnrevealed
@@ -122,6 +129,39 @@ func (e *pumpEvent) measure(rng *rand.Rand, fields []approval.Field) {
 	e.row.Assessment = receipt.Assess(facts)
 }
 
+// end returns the minute at which the recording of a sample ends.
+func (e *pumpEvent) end() int {
+	return e.minute + int(e.row.Measurement.Sample.SamplesPerChannel)/(60*pumpRate)
+}
+
+// drawRecording may give e the recording of one of the last events. If that recording has not ended yet, the meter has
+// sent it again. Otherwise another delivery happens to have the same signal.
+func (e *pumpEvent) drawRecording(rng *rand.Rand, history []pumpEvent) {
+	if len(history) == 0 || rng.IntN(3) > 0 {
+		return
+	}
+	earlier := history[max(0, len(history)-1-rng.IntN(3))]
+	if earlier.kind == "heartbeat" {
+		return
+	}
+	own := e.row.Measurement.Sample
+	own.RawDigest = earlier.row.Measurement.Sample.RawDigest
+	own.SamplesPerChannel = earlier.row.Measurement.Sample.SamplesPerChannel
+	e.resent = slices.ContainsFunc(history, e.repeats)
+}
+
+// repeats reports whether e and other are two samples that have the same recording, at overlapping times.
+func (e *pumpEvent) repeats(other pumpEvent) bool {
+	if e.kind == "heartbeat" || other.kind == "heartbeat" || e.counter == other.counter {
+		return false
+	}
+	return e.row.Measurement.Sample.RawDigest == other.row.Measurement.Sample.RawDigest && e.overlaps(other)
+}
+
+func (e *pumpEvent) overlaps(other pumpEvent) bool {
+	return e.minute < other.end() && other.minute < e.end()
+}
+
 const pumpMinutes = 10
 
 // drawPump returns all that a meter signed, until after pumpMinutes. Without deliveries, it measures every minute.
@@ -142,12 +182,17 @@ func drawPump(rng *rand.Rand, o Options) (history []pumpEvent) {
 			e.tested = now >= committedAt
 			e.drawKind(rng, o)
 			e.measure(rng, fields)
-			if e.kind == "long sale" {
+			switch {
+			case e.kind == "long sale":
 				minutes := 1 + rng.IntN(longestSaleMinutes)
 				e.row.Measurement.Sample.SamplesPerChannel *= uint32(minutes)
 				now += minutes
 				early.minute = now
 				history = append(history, early)
+			case o.Deliveries:
+				// A file is dated when it is sent, so it can last beyond the start of the next.
+				e.row.Measurement.Sample.SamplesPerChannel *= uint32(1 + rng.IntN(2))
+				e.drawRecording(rng, history)
 			}
 		}
 		history = append(history, e)
@@ -237,6 +282,7 @@ type pumpSum struct {
 	measured   int64 // what they show
 	delivered  int64 // what flowed
 	undisputed bool
+	repeated   bool // another sample, of any period, has the same recording at an overlapping time
 	tested     bool // a measured sample follows an unrevealed commitment
 	broken     []AssumptionID
 }
@@ -251,14 +297,17 @@ func pumpTruth(events []pumpEvent, name string, from, until time.Time) pumpSum {
 		if slices.Contains(oddKinds, e.kind) {
 			sum.undisputed = false
 		}
+		if slices.ContainsFunc(events, e.repeats) {
+			sum.repeated = true
+		}
 		if e.kind == "refused" || e.kind == "late" {
 			continue
 		}
 		sum.measured += e.truth[name]
 		sum.tested = sum.tested || e.tested
-		switch e.kind {
-		case "hidden canary":
-		case "hidden conflict":
+		switch {
+		case e.kind == "hidden canary", e.resent:
+		case e.kind == "hidden conflict":
 			sum.delivered += 2 * e.truth[name]
 		default:
 			sum.delivered += e.truth[name]
@@ -281,7 +330,7 @@ func inModelUnits(decimal, unit string) int64 {
 
 // checkPumpBill checks a bill and its steps. Each must equal the sum of the deliveries that have arrived, which gives
 // properties 4 and 5. If it is complete, it must also equal the truth or name an assumption that the history broke,
-// which gives properties 1 and 2.
+// which gives properties 1 and 2. No assumption excuses a delivery that the ledger has twice.
 func checkPumpBill(t *testing.T, b *Bill, history, arrived []pumpEvent, seen map[string]int) {
 	t.Helper()
 	whole := Step{From: b.From, Until: b.Until, Sum: b.Sum, Complete: b.Complete, Assumptions: b.Assumptions.IDs()}
@@ -295,6 +344,9 @@ func checkPumpBill(t *testing.T, b *Bill, history, arrived []pumpEvent, seen map
 			wrong := got != truth.delivered || !truth.undisputed
 			if got != known.measured || s.Complete && wrong && named < 0 {
 				t.Fatalf("%s from %v is %d; arrived: %+v; truth: %+v\n%s", r.Name, s.From, got, known, truth, b)
+			}
+			if s.Complete && known.repeated {
+				t.Fatalf("a delivery from %v was sent twice, but the bill is complete\n%s", s.From, b)
 			}
 			if s.Complete && wrong {
 				seen["falsified by "+string(truth.broken[named])]++
@@ -351,9 +403,10 @@ func TestBillsAgreeWithTheTruthOfGeneratedModules(t *testing.T) {
 			history := drawPump(rng, o)
 			var log []string
 			for _, e := range history {
-				log = append(log, fmt.Sprintf("minute %d, counter %d: %s %v", e.minute, e.counter, e.kind, e.truth))
+				log = append(log, e.String())
 				seen[e.kind]++
 			}
+			countPairs(history, seen)
 			defer func() {
 				if t.Failed() {
 					t.Log(strings.Join(log, "\n"))
@@ -370,17 +423,18 @@ func TestBillsAgreeWithTheTruthOfGeneratedModules(t *testing.T) {
 					continue
 				}
 				truth := pumpTruth(history, "", b.From, b.Until)
-				if truth.undisputed && !b.Complete { // property 3
+				sound := truth.undisputed && !truth.repeated
+				if sound && !b.Complete { // property 3
 					t.Fatalf("all data has arrived, but the bill is incomplete:\n%s", b)
 				}
-				if truth.undisputed && len(truth.broken) == 0 {
+				if sound && len(truth.broken) == 0 {
 					countSoundBill(b, seen)
 				}
 			}
 		})
 	}
 
-	wanted := slices.Concat([]string{"heartbeat", "sound period"}, oddKinds)
+	wanted := slices.Concat([]string{"heartbeat", "sound period"}, oddKinds, pairKinds)
 	for kind, id := range hiddenKinds {
 		wanted = append(wanted, kind, "falsified by "+string(id))
 	}
@@ -394,6 +448,36 @@ func TestBillsAgreeWithTheTruthOfGeneratedModules(t *testing.T) {
 	}
 	for _, kind := range slices.Sorted(maps.Keys(seen)) {
 		t.Logf("%7d  %s", seen[kind], kind)
+	}
+}
+
+func (e *pumpEvent) String() string {
+	text := fmt.Sprintf("minute %d, counter %d: %s", e.minute, e.counter, e.kind)
+	if e.kind == "heartbeat" {
+		return text
+	}
+	return fmt.Sprintf("%s %v, recording %s until minute %d",
+		text, e.truth, e.row.Measurement.Sample.RawDigest.Short(), e.end())
+}
+
+var pairKinds = []string{"sent twice at once", "sent again later", "overlap alone", "equal recordings alone"}
+
+// countPairs counts the pairs of samples of each of pairKinds.
+func countPairs(history []pumpEvent, seen map[string]int) {
+	samples := slices.DeleteFunc(slices.Clone(history), func(e pumpEvent) bool { return e.kind == "heartbeat" })
+	for i, e := range samples {
+		for _, earlier := range samples[:i] {
+			switch {
+			case e.repeats(earlier) && e.minute == earlier.minute:
+				seen["sent twice at once"]++
+			case e.repeats(earlier):
+				seen["sent again later"]++
+			case e.overlaps(earlier):
+				seen["overlap alone"]++
+			case e.row.Measurement.Sample.RawDigest == earlier.row.Measurement.Sample.RawDigest:
+				seen["equal recordings alone"]++
+			}
+		}
 	}
 }
 
@@ -438,6 +522,86 @@ func TestAnUncertaintyOfOnlySomeMeasurementsIsNotStated(t *testing.T) {
 	b, err := Read(Options{Values: []string{"volume"}}, sourceOf(ownRow(1, 0, stated, 5, 1), ownRow(2, 1, litres, 7)))
 	if err != nil || b.Registers[0].U != "" || !strings.Contains(b.String(), "not stated") {
 		t.Errorf("%v, %v", b, err)
+	}
+}
+
+// Each recording lasts four minutes and shows 5 L. One period ends at minute 10, and the next at minute 20.
+func TestADeliveryThatWasSentTwiceIsAFaultAndNothingIsSubtracted(t *testing.T) {
+	type sent struct {
+		minute    int
+		recording string
+		kind      string // as in pumpEvent; empty for a sale
+	}
+	type want struct {
+		litres   int64
+		repeated []uint64 // the counters that are reported as sent twice
+		other    int      // the number of other faults
+	}
+	for _, c := range []struct {
+		name          string
+		sent          []sent
+		first, second want
+	}{
+		{"twice", []sent{{1, "a", ""}, {1, "a", ""}}, want{10, []uint64{1, 2}, 0}, want{}},
+		{"three times", []sent{{1, "a", ""}, {4, "a", ""}, {7, "a", ""}}, want{15, []uint64{1, 2, 3}, 0}, want{}},
+		{"overlap alone", []sent{{1, "a", ""}, {1, "b", ""}}, want{litres: 10}, want{}},
+		{"equal recordings alone", []sent{{1, "a", ""}, {5, "a", ""}}, want{litres: 10}, want{}},
+		{"across the boundary, with others between", []sent{{9, "a", ""}, {10, "b", ""}, {11, "c", ""}, {12, "a", ""}},
+			want{5, []uint64{1}, 0}, want{15, []uint64{4}, 0}},
+		{"before the period", []sent{{8, "a", ""}, {9, "a", ""}, {10, "b", ""}},
+			want{10, []uint64{1, 2}, 0}, want{litres: 5}},
+		{"after the period", []sent{{9, "b", ""}, {10, "a", ""}, {11, "a", ""}},
+			want{litres: 5}, want{10, []uint64{2, 3}, 0}},
+		{"first late", []sent{{9, "a", "late"}, {10, "a", ""}}, want{other: 1}, want{5, []uint64{2}, 0}},
+		{"second refused", []sent{{9, "a", ""}, {10, "a", "refused"}}, want{5, []uint64{1}, 0}, want{other: 1}},
+		{"a copy of a test signal", []sent{{9, "a", "canary"}, {10, "a", ""}}, want{}, want{5, []uint64{2}, 0}},
+		{"two test signals", []sent{{1, "a", "canary"}, {2, "a", "canary"}}, want{}, want{}},
+	} {
+		var rows []Row
+		for i, one := range append(c.sent, sent{minute: 20}) {
+			e := pumpEvent{minute: one.minute, counter: uint64(i) + 1, kind: one.kind}
+			e.setRow(litres, 5)
+			e.row.Measurement.Sample.SamplesPerChannel *= 4
+			e.row.Measurement.Sample.RawDigest = digest.Plain([]byte(one.recording))
+			rows = append(rows, e.row)
+		}
+		for i, want := range []want{c.first, c.second} {
+			o := Options{FromUnixNano: minute(10 * i), UntilUnixNano: minute(10 * (i + 1)), Values: []string{"volume"},
+				Deliveries: true}
+			b, err := Read(o, sourceOf(rows...))
+			if err != nil {
+				t.Fatal(err)
+			}
+			var repeated []uint64
+			for _, fault := range b.Missing {
+				if strings.HasPrefix(fault.Why, "sent twice") {
+					repeated = append(repeated, fault.FirstCounter)
+				}
+			}
+			faults := len(want.repeated) + want.other
+			rightFaults := slices.Equal(repeated, want.repeated) && len(b.Missing) == faults
+			if !rightFaults || b.Complete != (faults == 0) || b.Registers[0].Amount != want.litres {
+				t.Errorf("%s, period %d: want %+v, got\n%s", c.name, i+1, want, b)
+			}
+		}
+	}
+}
+
+// The total stays within an int64, because the first amounts are negative. The sum of the contested ones does not.
+func TestContestedAmountsThatOverflowAreAnError(t *testing.T) {
+	const third = math.MaxInt64 / 3
+	var rows []Row
+	for i, amount := range []int64{-third, -third, third, third, third, third} {
+		e := pumpEvent{minute: i, counter: uint64(i) + 1, kind: "sale"}
+		if amount > 0 {
+			e.kind = "contested"
+		}
+		e.setRow(litres, amount)
+		rows = append(rows, e.row)
+	}
+	b, err := Read(Options{Values: []string{"volume"}, Deliveries: true}, sourceOf(rows...))
+	if !errors.Is(err, errTooLarge) {
+		t.Errorf("got %v and %v, want %v", b, err, errTooLarge)
 	}
 }
 

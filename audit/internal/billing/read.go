@@ -166,8 +166,10 @@ func (r *meterReader) read(source Source) error {
 		}
 		// A window or a delivery is captured when it begins, so after one beyond the period, none can belong to it.
 		// But a meter that has signed intervals or sessions can return to that module, and sign more of the period.
+		// And a later sample may repeat a delivery that lasts beyond the period.
 		hasOwnTimes = hasOwnTimes || layout.intervals || layout.sessions
-		if !hasOwnTimes && row.capturedAt() >= r.options.end() {
+		isBeyond := row.capturedAt() >= r.options.end() && !r.meter.deliveries.mayRepeatBilled(row.capturedAt())
+		if !hasOwnTimes && isBeyond {
 			break
 		}
 	}

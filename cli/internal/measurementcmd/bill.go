@@ -65,8 +65,9 @@ the period show that every page and every watt-hour is accounted for. Leave out
 
 --deliveries declares that each measurement is a separate delivery, as at a fuel
 dispenser. The bill is then complete if every delivery has an undisputed value,
-no counter is missing, and a later sample or heartbeat closes the period.
-Without --until, that period ends at the newest heartbeat.
+no counter is missing, no two equal recordings overlap, and a later sample or
+heartbeat closes the period. Without --until, that period ends at the newest
+heartbeat.
 
 --all bills every waveform meter, interval meter and charging station separately,
 in one pass over the blocks. With --json it prints one object per line.
