@@ -26,9 +26,11 @@ func (p *planner) isHidden(r *run) bool {
 }
 
 // hasRunningTotals reports whether the page has a running total for each direction. Some stations give the code of a
-// running total to a register that restarts with each session, so a session must have begun above zero.
+// running total to a register that restarts with each session. Like a bill, the importer takes two sessions that rise
+// from zero as evidence of that, unless another begins above zero.
 func (p *planner) hasRunningTotals(pg *page) bool {
-	return p.beginsAboveZero && pg.HasRunningTotals()
+	restarts := p.risesFromZero >= 2 && !p.beginsAboveZero
+	return pg.HasRunningTotals() && !restarts
 }
 
 // sharesNumberWithLaterPage reports whether a measurement has another page with the number of pg, and may be later.
@@ -90,14 +92,20 @@ func (p *planner) recordNewlyHiddenRuns() {
 // A summary is what the search for hidden pages knows about all measurements of a station.
 type summary struct {
 	latestTime      int64 // of a transaction page, in Unix seconds
-	beginsAboveZero bool  // a session began with a running total above zero
+	beginsAboveZero bool  // a valid session began with a running total above zero
+	risesFromZero   int   // the number of valid sessions in which the running total rose from zero
 }
 
 func (s *summary) note(e *account.Entry) {
 	if !e.IsFiscal() {
 		s.latestTime = max(s.latestTime, e.End().Time)
 	}
-	if e.IsSession() && e.Total().Begin > 0 {
+	if !e.IsValid() {
+		return
+	}
+	if total := e.Total(); total.Begin > 0 {
 		s.beginsAboveZero = true
+	} else if total.End > 0 {
+		s.risesFromZero++
 	}
 }

@@ -2,8 +2,11 @@ package charging_test
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/algorithms/abi"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/audit/charging"
 )
 
@@ -130,5 +133,28 @@ func TestAnUndatedSessionThatFitsAGapMakesItsBillIncomplete(t *testing.T) {
 	}
 	if bill := m.bill(month(2), month(3)); !bill.Complete {
 		t.Errorf("the bill of the next month is incomplete: %+v", bill)
+	}
+}
+
+// A begin with an unset clock is recorded together with a page from April. The whole session arrives later.
+func TestAFragmentThatPassesTheEndOfItsSessionDoesNotDateThatSession(t *testing.T) {
+	w := &world{t: t, running: true, page: 7, total: 1000, now: month(2)}
+	m := &importer{t: t, key: key(t), version: 2}
+	m.take(w.threePages("G")...)
+	w.page = 1
+	w.unset = true
+	march := w.threePages("G")
+	w.page = 1
+	w.unset = false
+	w.now = month(4) + day
+	april := w.threePages("G")
+
+	wrongPair := ocmf2.Read(march[0].Payload, april[1].Payload)
+	m.take(march...)
+	m.take(april...)
+	m.add(abi.Output{Code: wrongPair.Code, Values: wrongPair.Values[:]})
+	slices.Reverse(m.rows) // the fragment came first
+	if bill := m.bill(month(3), month(4)); bill.Complete {
+		t.Errorf("the bill is complete:\n%s", bill)
 	}
 }

@@ -214,8 +214,13 @@ func (c *checker) reportCopy(it, next *item) {
 }
 
 // repeatsBeginOf reports whether session, which may be nil, is valid and has the same first reading as the item.
+// An item whose running total passes the session's end is no repetition: it has a page of another session.
 func (it *item) repeatsBeginOf(session *item) bool {
-	return session != nil && session.IsValid() && it.SameBegin(&session.Entry)
+	if session == nil || !session.IsValid() {
+		return false
+	}
+	passesEnd := haveTotals(it.End(), session.End()) && it.End().Total > session.End().Total
+	return it.SameBegin(&session.Entry) && !passesEnd
 }
 
 // repeatsEndOf reports whether the item only repeats the last reading of session, which may be nil.
