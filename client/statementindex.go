@@ -67,6 +67,11 @@ func (x *statementIndex) update(ctx context.Context, v *replicaView) error {
 		x.reader.Tables = tablesOf(s)
 		x.staleTables = false
 	}
+	equivocations, err := v.Equivocations(ctx, v.Ledger.Head)
+	if err != nil {
+		return err
+	}
+	x.reader.Index.Equivocations = equivocations
 	x.reader.KnownUnixNano = v.Ledger.AsOfUnixNano
 	x.current = v
 	return nil

@@ -147,7 +147,8 @@ func TestAffectedKnowsOwners(t *testing.T) {
 	if !strings.HasSuffix(lines[0],
 		",against,record,owner,site,module,algorithm,parameters,certificate,assessment,use,caveats") ||
 		!strings.HasSuffix(lines[5],
-			",'=a city,km 41,test 1.0.0,"+r.N.Algorithm.String()+",m-1/2,next certificate,unchallenged,certified,") ||
+			",'=a city,km 41,test 1.0.0,"+r.N.Algorithm.String()+",m-1/2,next certificate,unchallenged,certified,"+
+				"equivocationsUnproven") ||
 		!strings.Contains(lines[7], "(not listed)") || !slices.Equal(reader.Total.Unowned, []string{"m-2", "m-3"}) {
 		t.Errorf("%s\n%v", b.String(), reader.Total.Unowned)
 	}

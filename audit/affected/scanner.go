@@ -214,6 +214,11 @@ func (s *scanner) indexStatements(ctx context.Context) error {
 		return fmt.Errorf("read the national tables: %w", err)
 	}
 
+	equivocations, err := canaries.SourceOf(s.client).Equivocations(ctx, s.ledger.Head)
+	if err != nil {
+		return err
+	}
+
 	all := slices.Concat(s.statements, s.scope.onModules, doubts)
 	s.statements = nil
 	for _, part := range s.scope.Parts { // the index ignores repetitions
@@ -224,6 +229,7 @@ func (s *scanner) indexStatements(ctx context.Context) error {
 
 	s.reader = &objections.Reader{Origin: s.trust.Origin(), Tables: s.ledger.Register,
 		KnownUnixNano: s.ledger.AsOfUnixNano}
+	s.reader.Index.Equivocations = equivocations
 	for _, stated := range all {
 		if err := s.reader.Index.Add(stated); err != nil {
 			return err

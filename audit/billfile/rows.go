@@ -72,6 +72,9 @@ func (v *Verified) assess(row billing.Row, b *basis) *receipt.Reading {
 		Checkpoint: notation.Time(v.statements.asOf),
 		Objections: b.objections.To(receipt.CaseOf(row.Measurement, row.Record, fields)),
 	}
+	if equivocations := b.lives.Equivocations; equivocations != nil {
+		summary.Standing.EquivocationsUnproven = equivocations.Unproven
+	}
 	return &receipt.Reading{
 		CodeName:   summary.CodeName,
 		Fields:     fields,

@@ -35,6 +35,8 @@ type provenStatements struct {
 	asOf      time.Time // no other statement existed at this time
 	blockTime time.Time // of the tree's last block
 	isToday   bool      // the statements are a replica's answer, and not the file's
+
+	equivocations *receipt.Equivocations // of the file's meter; nil unless isToday is set
 }
 
 // open verifies the items in the tree of a certificate, which the caller must have verified.
@@ -203,7 +205,7 @@ func (p *provenStatements) oldestUnrevealed() (oldest uint64, err error) {
 func (p *provenStatements) lives(meter string, module digest.Digest) (lives *receipt.Lives, err error) {
 	meterSubject := record.SubjectMeter(meter)
 	moduleSubject := record.SubjectAlgorithm(module)
-	lives = &receipt.Lives{Whole: true, KnownUnixNano: p.asOf.UnixNano()}
+	lives = &receipt.Lives{Whole: true, KnownUnixNano: p.asOf.UnixNano(), Equivocations: p.equivocations}
 	if lives.Meter, err = p.on(meterSubject); err != nil {
 		return nil, err
 	}

@@ -25,10 +25,12 @@ func (v *Verified) Confirm(trusted *trust.Bundle, current receiptcheck.Current, 
 	return err
 }
 
-// Today is a replica's answer about a bill file. None of it is trusted.
+// Today is a replica's answer about a bill file. Update verifies all of it but Equivocations.
 type Today struct {
 	Current  receiptcheck.Current
 	Standing Standing // in the tree of Current
+	// Equivocations holds those of the file's meter. The caller must have checked them against that tree.
+	Equivocations *receipt.Equivocations
 }
 
 // open verifies the statements. Confirm must have accepted t.Current with the same trust bundle.
@@ -47,6 +49,7 @@ func (t Today) open(trusted *trust.Bundle) (*provenStatements, error) {
 		return nil, err
 	}
 	statements.isToday = true
+	statements.equivocations = t.Equivocations
 	return statements, nil
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/audit/internal/billing"
+	"github.com/lacre-metrology/lacre/audit/internal/canaries"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
@@ -89,11 +90,13 @@ func checkPassOptions(o *billing.Options) error {
 type pass struct {
 	ledger   Ledger
 	options  *billing.Options
-	register *follower.Snapshot        // the ledger's certified state at the pass's checkpoint
-	filter   objections.Filter         // finds the meters to which a statement may object
-	modules  map[digest.Digest]*module // a cache; nil for a module that is not billed
-	meters   map[string]*passMeter
-	summary  Summary
+	register *follower.Snapshot // the ledger's certified state at the pass's checkpoint
+	filter   objections.Filter  // finds the meters to which a statement may object
+
+	equivocations *objections.Equivocations
+	modules       map[digest.Digest]*module // a cache; nil for a module that is not billed
+	meters        map[string]*passMeter
+	summary       Summary
 }
 
 // A module is a built-in module whose results add up.
@@ -128,6 +131,10 @@ func newPass(ctx context.Context, l Ledger, o *billing.Options) (*pass, error) {
 		return nil, fmt.Errorf("billing all meters needs record version 5; "+
 			"until then, bill each meter by its name: %w", follower.ErrNoRegister)
 	}
+	equivocations, err := canaries.SourceOf(l.Client).Equivocations(ctx, register.Head())
+	if err != nil {
+		return nil, err
+	}
 	p := &pass{
 		ledger:   l,
 		options:  o,
@@ -137,6 +144,7 @@ func newPass(ctx context.Context, l Ledger, o *billing.Options) (*pass, error) {
 		summary:  Summary{AsOf: time.Unix(0, register.Head().BlockTimeUnixNano).UTC()},
 	}
 	p.filter = objections.Filter{Doubts: map[string]*statev1.Doubts{}, Module: p.lookUpApproval}
+	p.equivocations = equivocations
 	return p, nil
 }
 
@@ -314,7 +322,7 @@ func (p *pass) billMeter(ctx context.Context, id string, encodedEntry []byte) (*
 		if err != nil {
 			return nil, err
 		}
-		if mayObject || entry.GetLastCorrection() != nil { // any correction may give a caveat
+		if mayObject || p.equivocations.Has(id) || entry.GetLastCorrection() != nil { // any correction may give a caveat
 			return p.billFromReceipts(ctx, id, entry, m)
 		}
 	}

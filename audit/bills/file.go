@@ -213,6 +213,11 @@ func checkSameBill(file *billfile.Verified, bill *Bill) error {
 		return fmt.Errorf("the bill file would not verify: %s", file.Problem)
 	case billfile.Contested, billfile.Incomplete, billfile.Complete:
 	}
+	isEquivocation := func(o receipt.Objection) bool { return o.ID == receipt.MeterEquivocated }
+	if bill.Assessment != nil && slices.ContainsFunc(bill.Assessment.Objections, isEquivocation) {
+		return remedy.With(fmt.Errorf("the key of meter %s signed a counter twice, which contests this bill; a bill file "+
+			"cannot show that", bill.Meter), "Ask the notified body to examine the meter.")
+	}
 	sameAmount := func(a, b Register) bool { return a.Difference == b.Difference }
 	sameTotal := slices.EqualFunc(file.Bill.Registers, bill.Registers, sameAmount)
 	sameTariffs := reflect.DeepEqual(file.Bill.Tariffs, bill.Tariffs)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/audit/billfile"
+	"github.com/lacre-metrology/lacre/audit/internal/canaries"
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -41,6 +42,11 @@ func (l Ledger) Today(ctx context.Context, file *billfile.Verified) (today billf
 	}
 	today.Current.Prefixes = []receiptcheck.Prefix{prefix}
 	today.Standing, err = l.fetchStanding(ctx, newest.Head, file.Claims.Meter, file.Modules())
+	if err != nil {
+		return today, err
+	}
+	equivocations, err := canaries.SourceOf(l.Client).Equivocations(ctx, newest.Head)
+	today.Equivocations = equivocations.Of(file.Claims.Meter)
 	return today, err
 }
 

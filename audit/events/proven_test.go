@@ -88,8 +88,8 @@ func (c *lister) ListEvents(ctx context.Context, q *ledgerv1.ListEventsRequest,
 	return page, err
 }
 
-func connect(t *testing.T, l *ledgertest.Ledger, closed bool) *lister {
-	replica := l.Serve(t, "replica", func(r *ledgertest.Replica) { r.Closed = closed })
+func connect(t *testing.T, l *ledgertest.Ledger, closed bool, configure ...func(*ledgertest.Replica)) *lister {
+	replica := l.Serve(t, "replica", append(configure, func(r *ledgertest.Replica) { r.Closed = closed })...)
 	spki, err := digest.Parse(replica.SPKI)
 	if err != nil {
 		t.Fatal(err)

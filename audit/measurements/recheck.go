@@ -145,7 +145,7 @@ func (r *Reader) reassess(ctx context.Context, like *Row, places []Place,
 			again = again.With(Span{p.Counter, p.Counter})
 		default:
 			note(p.Counter, receipt.Assess(receipt.Facts{Verdict: receipt.Verified,
-				Objections: set.To(receipt.Case{Index: p.Record, Captured: captured.UnixNano()})}))
+				Objections: set.To(receipt.Case{Index: p.Record, Captured: captured.UnixNano(), Counter: p.Counter})}))
 		}
 	}
 	for _, span := range again {

@@ -28,6 +28,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/audit/silence"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/objections"
@@ -112,6 +113,7 @@ type collector struct {
 func newCollector(ctx context.Context, source audit.Source, o *Options) *collector {
 	from, until := o.FromUnixNano, o.UntilUnixNano
 	return &collector{
+		known:   objections.Index{Equivocations: new(objections.Equivocations)},
 		Options: o, meters: make(map[string]*meter), statements: make(map[string]uint64), pauses: silence.NewPauses(o.Silent,
 			from),
 		accounts: account.NewTally(account.Options{By: account.Meter, FromUnixNano: from, UntilUnixNano: until}),
@@ -142,7 +144,24 @@ func (c *collector) block(b *audit.Block, after state.View) {
 	c.accounts.Block(b, after)
 	c.events.Block(b, after)
 	c.canaries.Block(b, after)
-	c.failed = cmp.Or(c.failed, c.pauses.Block(b, after), c.measurements(b))
+	c.failed = cmp.Or(c.failed, c.pauses.Block(b, after), c.equivocations(b), c.measurements(b))
+}
+
+// equivocations keeps the equivocations in a replayed block.
+func (c *collector) equivocations(b *audit.Block) error {
+	ref, _, err := c.view.Block(b.Height)
+	if err != nil {
+		return err
+	}
+	for i, leaf := range b.Leaves {
+		if record.Kind(leaf) == record.KindMeasurement { // most are, and they are costly to parse
+			continue
+		}
+		if err := c.known.Equivocations.AddRecord(leaf, ref.FirstIndex+uint64(i), ref.BlockTimeUnixNano); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // within reports whether a time is in the period.

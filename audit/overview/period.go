@@ -11,6 +11,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/audit/canary"
+	"github.com/lacre-metrology/lacre/audit/internal/canaries"
 	"github.com/lacre-metrology/lacre/audit/internal/period"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/audit/silence"
@@ -58,6 +59,9 @@ func (c *collector) read(ctx context.Context, l *period.Ledger, source audit.Sou
 		if err := c.known.Add(st); err != nil {
 			return nil, err
 		}
+	}
+	if c.known.Equivocations, err = canaries.SourceOf(c.Replica).Equivocations(ctx, l.Head); err != nil {
+		return nil, err
 	}
 	if c.tested, err = c.tests(ctx, l, source); err != nil {
 		return nil, err

@@ -295,6 +295,29 @@ func (v *Verified) Update(lives *receipt.Lives, runner receipt.Runner) error {
 	return nil
 }
 
+// LearnEquivocations adds the meter's equivocations, which no file has, to the standing of a verified bundle. It does
+// nothing if the bundle has no standing.
+func (v *Verified) LearnEquivocations(equivocations *receipt.Equivocations) error {
+	if v.Contents == nil || v.Contents.Lives == nil || v.Summary.Standing == nil {
+		return nil
+	}
+	lives := *v.Contents.Lives
+	lives.Equivocations = equivocations
+	with, err := receipt.StandingOf(v.Receipt.Measurement, v.Receipt.Proof.Index, &lives)
+	if err != nil {
+		return err
+	}
+	standing := v.Summary.Standing
+	standing.EquivocationsUnproven = with.EquivocationsUnproven
+	for _, o := range with.Objections {
+		if o.ID == receipt.MeterEquivocated {
+			standing.Objections = append(standing.Objections, o)
+			standing.Against = append(standing.Against, o.Text)
+		}
+	}
+	return nil
+}
+
 // known narrows the summary's freshness caveat if the later statements are known to be complete up to some time.
 func (v *Verified) known() {
 	if s := v.Summary.Standing; s != nil && s.Whole {

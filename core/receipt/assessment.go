@@ -53,10 +53,12 @@ const (
 	CaveatToleranceUnknown      Caveat = "toleranceUnknown"
 	CaveatTooUncertain          Caveat = "tooUncertain" // only together with CaveatToleranceUnknown
 	CaveatBeyondEpoch           Caveat = "signedBeyondEpoch"
+	CaveatEquivocationsUnproven Caveat = "equivocationsUnproven"
 )
 
 var caveatTexts = map[Caveat]string{
 	CaveatDevelopment:           "This record is from a development network and has no legal effect.",
+	CaveatEquivocationsUnproven: "Whether the meter's key signed a counter twice rests on one replica's word.",
 	CaveatClock:                 "The meter's clock was not synchronised.",
 	CaveatStatusFlags:           "The meter reported error flags.",
 	CaveatImporterOnly:          "Only the importer has checked the charging station's signature.",
@@ -290,6 +292,7 @@ var objectionReasons = map[ObjectionID]string{
 	MeterDecommissioned:   "the meter was later declared out of service for the time of this measurement",
 	MeterSealBroken:       "the seal was later found broken",
 	MeterKeyCompromised:   "the meter's key was later reported compromised",
+	MeterEquivocated:      "the meter's key signed a counter twice",
 	MeterCorrected:        "after a correction, the meter was not in service at the time",
 	VerificationReplaced:  "the meter's verification no longer covers the time of this measurement",
 	MeterUnverified:       "the meter was not verified for the whole time of this measurement",
@@ -353,6 +356,7 @@ func FactsOf(report *Report, s *Summary) Facts {
 		{CaveatCountsOnly, countsOnly},
 		{CaveatPeriodUnknown, s.Period != nil && s.Period.From == ""},
 		{CaveatLedgerUnconfirmed, unconfirmed},
+		{CaveatEquivocationsUnproven, s.Standing != nil && s.Standing.EquivocationsUnproven},
 	} {
 		if c.applies {
 			f.Caveats = append(f.Caveats, c.caveat)

@@ -26,6 +26,8 @@ type Lives struct {
 	Corrections []Stated
 	// Reveals holds reveals of canary tests, in order. Whole does not cover them.
 	Reveals []Stated
+	// Equivocations is nil unless a ledger was asked for those of the meter. Whole does not cover them.
+	Equivocations *Equivocations
 
 	// tables holds the proven version of each national table at the capture, or nil if none was in force.
 	tables map[string]*recordv1.NationalTable
@@ -36,6 +38,11 @@ func (l *Lives) onMeter() []Stated {
 	list := slices.Concat(l.Meter, correctionsOf(l.Corrections))
 	slices.SortStableFunc(list, func(a, b Stated) int { return cmp.Compare(a.Index, b.Index) })
 	return list
+}
+
+// equivocationsUnproven reports whether the meter's equivocations rest on a replica's word. l may be nil.
+func (l *Lives) equivocationsUnproven() bool {
+	return l != nil && l.Equivocations != nil && l.Equivocations.Unproven
 }
 
 // approvalOf returns the approval that a measurement names, or nil if l does not have it.
@@ -71,6 +78,10 @@ func standingOf(m *Measurement, index uint64, lives *Lives, terms *approval.Appr
 	if lives.Whole {
 		s.Limit = fmt.Sprintf("No other statement on module or meter was made between the recording of this measurement and %s.", s.Checkpoint)
 	}
+	if lives.Whole && lives.Equivocations == nil {
+		s.Limit += " Only the ledger can show whether the meter's key signed a counter twice."
+	}
+	s.EquivocationsUnproven = lives.equivocationsUnproven()
 	if at := lives.RecordedUnixNano; at != 0 {
 		s.Recorded = timeText(at)
 	}

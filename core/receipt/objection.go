@@ -1,7 +1,7 @@
 package receipt
 
-// Objection is a statement that contests or corrects a measurement's value. It has a line of English text, and also
-// structured fields with a stable ID so that a page can show it in the reader's language.
+// Objection is a statement or an Equivocation that contests or corrects a measurement's value. It has a line of English
+// text, and also structured fields with a stable ID so that a page can show it in the reader's language.
 type Objection struct {
 	ID   ObjectionID `json:"id"`
 	Text string      `json:"text"`
@@ -42,6 +42,7 @@ const (
 	VerificationDoubted   ObjectionID = "verificationDoubted"
 	MeterUnverified       ObjectionID = "meterUnverified" // during part of the period; Record is the registration
 	CanaryRevealed        ObjectionID = "canaryRevealed"
+	MeterEquivocated      ObjectionID = "meterEquivocated" // Record is a security event
 )
 
 // ObjectionIDs lists every ObjectionID.
@@ -49,7 +50,7 @@ var ObjectionIDs = []ObjectionID{
 	MeterSuspended, MeterDecommissioned, MeterSealBroken, MeterKeyCompromised, MeterCorrected, MeterChanged,
 	VerificationReplaced, ModuleSuspended, ModuleWithdrawn, ModuleSuperseded, ModuleValidityChanged, ModuleChanged,
 	ParametersCorrected, RegistrationCorrected, MeterDoubted, ModuleDoubted, ParametersDoubted, VerificationDoubted,
-	MeterUnverified, CanaryRevealed,
+	MeterUnverified, CanaryRevealed, MeterEquivocated,
 }
 
 // keepsValue reports whether o is a correction that changes no value, and therefore no objection to it.

@@ -38,6 +38,8 @@ type Range struct {
 	Records, Captures Span
 	// Period, unless it is empty, restricts the range to measurements whose period overlaps it.
 	Period Span
+	// Counters, unless it is empty, restricts the range to the measurements with these counters.
+	Counters Span
 
 	what string // the beginning of Objection.Text, if the rest depends on the measurement
 	mark *Mark  // set for a correction or a doubt
@@ -45,14 +47,15 @@ type Range struct {
 
 // Applies reports whether a measurement is in the range.
 func (r *Range) Applies(c Case) bool {
-	return r.Records.Contains(int64(c.Index)) && r.Captures.Contains(c.Captured) &&
-		(r.Period.Empty() || !r.Period.And(c.Period).Empty())
+	inPeriod := r.Period.Empty() || !r.Period.And(c.Period).Empty()
+	inCounters := r.Counters.Empty() || r.Counters.Contains(int64(c.Counter))
+	return r.Records.Contains(int64(c.Index)) && r.Captures.Contains(c.Captured) && inPeriod && inCounters
 }
 
 // An ObjectionSet holds the objections that follow from the statements on a meter and a module. It is the only
 // implementation of that rule (S12). Receipts, lists, bills and the mirror all get their objections from it.
 type ObjectionSet struct {
-	// Ranges lists the objections from the meter, then from the module, then from corrections and doubts.
+	// Ranges lists the objections from the meter, its equivocations, the module, and then corrections and doubts.
 	Ranges []Range
 
 	canaries map[canary][]Objection
@@ -70,6 +73,9 @@ type canary struct {
 func NewObjectionSet(meter string, module digest.Digest, lives *Lives) (*ObjectionSet, error) {
 	b := &rangeBuilder{meter: meter, module: module, moduleName: moduleName(module, lives.Algorithm)}
 	final, err := b.onMeter(lives.onMeter())
+	if lives.Equivocations != nil {
+		b.equivocations(final, lives.Equivocations.List)
+	}
 	if err == nil {
 		err = b.onModule(lives.Algorithm)
 	}

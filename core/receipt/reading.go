@@ -68,6 +68,8 @@ type Reader struct {
 	MayBeCanary func(counter uint64) bool
 	// Reveals holds verified reveals that the caller has from another source. It may be nil.
 	Reveals []Stated
+	// Equivocations holds those of the meter, which no bundle has. Like Reveals, it is read after each call for a bundle.
+	Equivocations *Equivocations
 
 	known map[terms]*read
 }
@@ -170,7 +172,7 @@ func (c *read) reading(m *Measurement, index uint64, report *Report, whole bool)
 		}
 	}
 	reading.StandingUnknown = !whole
-	standing := &Standing{Whole: whole}
+	standing := &Standing{Whole: whole, EquivocationsUnproven: c.Lives.equivocationsUnproven()}
 	if c.Lives != nil {
 		standing.Checkpoint = timeText(c.Lives.KnownUnixNano)
 		standing.object(c.objections.To(CaseOf(m, index, reading.Fields))...)
@@ -249,6 +251,7 @@ func (r *Reader) open(bundle, registerProof []byte, m *Measurement) (*read, erro
 	lives.RecordedUnixNano, c.Lives = 0, &lives // that time applies to this measurement only
 	// The first copy of a reveal counts, and the bundle's may lack its time.
 	lives.Reveals = slices.Concat(r.Reveals, lives.Reveals)
+	lives.Equivocations = r.Equivocations
 	var err error
 	opened.objections, err = NewObjectionSet(m.Sample.MeterID, m.Claim.Algorithm, &lives)
 	return opened, err

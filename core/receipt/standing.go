@@ -45,6 +45,8 @@ type Standing struct {
 	CorrectedSiteName string `json:"-"` // without the lane and the coordinates
 	// Changes lists what corrections changed in the measurement's parameters. It is empty if they were undone.
 	Changes []Change `json:"changes,omitempty"`
+	// EquivocationsUnproven is the cause of CaveatEquivocationsUnproven.
+	EquivocationsUnproven bool `json:"-"`
 }
 
 // SubjectStanding is the standing of the module, meter or certificate that a measurement depends on.

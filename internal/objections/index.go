@@ -1,6 +1,6 @@
 // Package objections indexes a ledger's statements by the meter or module that they concern, so that many measurements
 // can be assessed without a bundle for each. The daily files, the auditor's report, bills, the mirror, the web site
-// and the replicas all use it.
+// and the replicas all use it. A [Tracker] proves the equivocations of meters, which object to measurements too.
 //
 // The package cannot move, because the released field bills.Ledger.Reveals has the type [Index].
 //
@@ -45,6 +45,9 @@ type timeline struct {
 // Index holds a ledger's statements on meters, modules and canaries. The zero value is empty. It is not safe for
 // concurrent use.
 type Index struct {
+	// Equivocations holds the security events that object to measurements. The caller sets it, and it may be nil.
+	Equivocations *Equivocations
+
 	all   []receipt.Stated
 	about map[string]*timeline // by each subject that a doubt can be about
 	// early holds the doubts about statements that are not recorded yet, which the ledger accepts.
@@ -82,6 +85,7 @@ func (x *Index) Truncate(size uint64) error {
 	}
 	shorter, err := Of(below)
 	if err == nil {
+		shorter.Equivocations = x.Equivocations
 		*x = *shorter
 	}
 	return err
@@ -232,7 +236,7 @@ func (x *Index) Lives(meter string, module digest.Digest) *receipt.Lives {
 	marks := slices.Concat(onMeter.marks, onModule.marks)
 	slices.SortFunc(marks, byIndex)
 	return &receipt.Lives{Whole: true, Meter: onMeter.chain, Algorithm: onModule.chain, Corrections: marks,
-		Reveals: onMeter.reveals}
+		Reveals: onMeter.reveals, Equivocations: x.Equivocations.Of(meter)}
 }
 
 // Set returns the objections to a meter's measurements with a module. Either may be unknown.

@@ -28,7 +28,7 @@ type Period struct {
 }
 
 // Periods assesses the captures that a meter may have made in a span. x must have all statements on the meter and on
-// the modules that it used then, up to a block time.
+// the modules that it used then, up to a block time. It omits the objections that depend on a counter.
 func (x *Index) Periods(id string, span receipt.Span, blockTime int64) (list []Period, err error) {
 	meter, err := x.Meter(id)
 	if err != nil {
@@ -38,6 +38,7 @@ func (x *Index) Periods(id string, span receipt.Span, blockTime int64) (list []P
 	if err != nil {
 		return nil, err
 	}
+	equivocations := x.Equivocations.list(id)
 	for _, v := range versions {
 		set, err := x.Set(id, v.Module)
 		if err != nil {
@@ -49,6 +50,9 @@ func (x *Index) Periods(id string, span receipt.Span, blockTime int64) (list []P
 		for _, st := range all {
 			recorded = append(recorded, st.BlockTimeUnixNano, recordedBy(st))
 		}
+		for _, e := range equivocations {
+			recorded = append(recorded, e.BlockTimeUnixNano)
+		}
 		for _, part := range cut(v.Span, x.meter(id).times, x.module(v.Module).times, recorded) {
 			index, standing, err := acceptedAt(all, part.From)
 			if err != nil {
@@ -56,6 +60,7 @@ func (x *Index) Periods(id string, span receipt.Span, blockTime int64) (list []P
 			}
 			p := Period{Span: part, Standing: standing}
 			if index > 0 {
+				index = max(index, indexAfter(equivocations, part.From))
 				p.Standing = ""
 				p.Assessment = new(assess(set.To(receipt.Case{Index: index, Captured: part.From}), Kind{}, blockTime))
 			}
@@ -68,6 +73,16 @@ func (x *Index) Periods(id string, span receipt.Span, blockTime int64) (list []P
 		}
 	}
 	return list, nil
+}
+
+// indexAfter returns the index after the last equivocation that may have been recorded before a capture, or 0.
+func indexAfter(equivocations []receipt.Equivocation, captured int64) uint64 {
+	for _, e := range slices.Backward(equivocations) {
+		if e.BlockTimeUnixNano <= captured {
+			return e.Index + 1
+		}
+	}
+	return 0
 }
 
 // A Version is a span of capture times in which one version of a meter's parameters is in force.
@@ -141,7 +156,7 @@ type Filter struct {
 }
 
 // MayObject returns false only if no statement can contest or correct the measurements of a meter in a span. The span
-// must include their periods, if they have any. Canary tests are not considered.
+// must include their periods, if they have any. Canary tests and equivocations are not considered.
 func (f Filter) MayObject(id string, meter *statev1.Meter, span receipt.Span, periods bool) (bool, error) {
 	last := span.Until - 1
 	overlaps := func(s *statev1.Span) bool {

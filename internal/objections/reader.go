@@ -11,15 +11,29 @@ import (
 )
 
 // A Reader interprets the measurements of all meters from a ledger's statements, with the results that receipt.Reader
-// derives from bundles. The caller adds every statement on [Subjects] to Index, and keeps the other fields in step
-// with it. A Reader is not safe for concurrent use.
+// derives from bundles. The caller adds every statement on [Subjects] and the equivocations to Index, and keeps the
+// other fields in step with it. A Reader is not safe for concurrent use.
 type Reader struct {
 	Index         Index
 	Origin        string     // of the ledger's log
 	Tables        state.View // has the national tables
 	KnownUnixNano int64      // Index has every statement up to this time
 
-	modules map[digest.Digest]*readModule
+	modules     map[digest.Digest]*readModule
+	equivocated map[string]*keptSet // by meter
+}
+
+// keptSet is the newest set of objections of a meter with equivocations. Those can be many, so the set is reused.
+type keptSet struct {
+	*receipt.ObjectionSet
+	basis setBasis
+}
+
+// setBasis identifies what a set of objections was derived from.
+type setBasis struct {
+	module        digest.Digest
+	statements    int
+	equivocations *Equivocations
 }
 
 // readModule holds what follows from the statements on a module. Parsing an approval costs more than everything else
@@ -39,13 +53,31 @@ func (r *Reader) Read(m *receipt.Measurement, index uint64) (*receipt.Reading, e
 	}
 	lives := r.Index.Lives(meter, m.Claim.Algorithm)
 	lives.KnownUnixNano = r.KnownUnixNano
-	set, err := module.setOf(meter, m.Claim.Algorithm, *lives)
+	set, err := r.set(module, meter, m.Claim.Algorithm, lives)
 	if err != nil {
 		return nil, fmt.Errorf("statements on meter %q: %w", meter, err)
 	}
 	known := receipt.Known{Origin: r.Origin, Approval: module.approvals[m.Approval], Lives: *lives, Objections: set,
 		Tables: r.Tables}
 	return known.Read(m, index)
+}
+
+// set returns the objections to a meter's measurements with the module that has the given id.
+func (r *Reader) set(module *readModule, meter string, id digest.Digest,
+	lives *receipt.Lives) (*receipt.ObjectionSet, error) {
+	basis := setBasis{id, len(r.Index.all), r.Index.Equivocations}
+	if kept := r.equivocated[meter]; kept != nil && kept.basis == basis {
+		return kept.ObjectionSet, nil
+	}
+	set, err := module.setOf(meter, id, *lives)
+	if err != nil || !r.Index.Equivocations.Has(meter) {
+		return set, err
+	}
+	if r.equivocated == nil {
+		r.equivocated = map[string]*keptSet{}
+	}
+	r.equivocated[meter] = &keptSet{set, basis}
+	return set, nil
 }
 
 // module returns what follows from all statements on a module.

@@ -44,7 +44,7 @@ type group struct {
 	Kind
 	index uint64 // follows the last statement that was recorded before the measurements
 	since int64  // among the times that statements name, the latest that is not after the captures
-	// own is the most serious objection that follows from the measurements' periods or raw vectors, if there is one.
+	// own is the most serious objection that follows from the measurements' periods, counters or raw vectors, if any.
 	own receipt.ObjectionID
 }
 
@@ -60,6 +60,8 @@ type Tally struct {
 	known   uint64 // the statements before this index were known at the first Add
 	periods bool   // a measurement has a period
 
+	equivocations int // the number of the meter's that were known at the first Add
+
 	set           *receipt.ObjectionSet // a cache, which is valid for one module and one number of statements
 	setModule     digest.Digest
 	setStatements int
@@ -67,8 +69,10 @@ type Tally struct {
 
 // Add counts a measurement. x must have all statements before it.
 func (t *Tally) Add(x *Index, meter string, kind Kind, c receipt.Case) (err error) {
+	equivocations := x.Equivocations.list(meter)
 	if t.groups == nil {
 		t.groups, t.known = map[group]*captures{}, x.next()
+		t.equivocations = len(equivocations)
 	}
 	g := group{Kind: kind}
 	onMeter := x.meter(meter)
@@ -81,9 +85,12 @@ func (t *Tally) Add(x *Index, meter string, kind Kind, c receipt.Case) (err erro
 			g.since = max(g.since, l.times[n-1])
 		}
 	}
+	if n, _ := x.Equivocations.search(meter, c.Index); n > 0 {
+		g.index = max(g.index, equivocations[n-1].Index+1)
+	}
 	t.periods = t.periods || !c.Period.Empty()
-	if !c.Period.Empty() || onMeter.tested[c.Counter] {
-		statements := len(onMeter.indexes) + len(onMeter.reveals) + len(onModule.indexes)
+	if !c.Period.Empty() || onMeter.tested[c.Counter] || len(equivocations) > 0 {
+		statements := len(onMeter.indexes) + len(onMeter.reveals) + len(onModule.indexes) + len(equivocations)
 		if t.setModule != kind.Module || t.setStatements != statements {
 			if t.set, err = x.Set(meter, kind.Module); err != nil {
 				return err
@@ -104,8 +111,8 @@ func (t *Tally) Add(x *Index, meter string, kind Kind, c receipt.Case) (err erro
 	return nil
 }
 
-// Own returns the objections that a measurement has because of its period or its raw vector, with the reveals first.
-// The other objections depend only on its index and capture time.
+// Own returns the objections that a measurement has because of its period, its counter or its raw vector, with the
+// reveals first. The other objections depend only on its index and capture time.
 func Own(set *receipt.ObjectionSet, c receipt.Case) []receipt.Objection {
 	shared := set.To(receipt.Case{Index: c.Index, Captured: c.Captured})
 	return slices.DeleteFunc(set.To(c), func(o receipt.Objection) bool {
@@ -122,7 +129,7 @@ type Run struct {
 	// if a statement that arrived after Add names a time in between.
 	Parts []Part
 
-	overtaken bool // a statement that arrived after Add may depend on the periods or the raw vectors
+	overtaken bool // an objection that arrived after Add may depend on the periods, counters or raw vectors
 }
 
 // Part is a span of capture times with one assessment.
@@ -163,6 +170,9 @@ func (t *Tally) Assess(x *Index, meter string, blockTime int64) ([]Run, error) {
 		run := Run{Kind: g.Kind, Index: g.index, Count: c.count,
 			overtaken: t.periods && max(slices.Max(onMeter.indexes), slices.Max(onModule.indexes)) >= t.known ||
 				slices.ContainsFunc(onMeter.reveals, func(st receipt.Stated) bool { return st.Index >= t.known })}
+		if len(x.Equivocations.list(meter)) > t.equivocations {
+			run.overtaken = true
+		}
 		for _, span := range cut(receipt.Span{From: c.first, Until: c.last + 1}, onMeter.times, onModule.times) {
 			objections := sets[g.Module].To(receipt.Case{Index: g.index, Captured: span.From})
 			if g.own != "" {

@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/internal/reading/failover"
 	"github.com/lacre-metrology/lacre/internal/reading/recoveries"
 	"github.com/lacre-metrology/lacre/platform/follower"
@@ -45,7 +46,7 @@ func NewReplica(name string, conn grpc.ClientConnInterface) Replica {
 type Config struct {
 	Trust     *trust.Bundle // the pinned bundle; may be nil
 	NetworkID digest.Digest // may be zero
-	Cache     string        // a directory for replays, as in history.Replica; may be empty
+	Cache     string        // a directory for replays and security events, as in history.Replica; may be empty
 
 	// Known, if not nil, returns the newest configuration that the reader has verified by other means, or zero. No
 	// history that lacks it is adopted. It is called concurrently.
@@ -54,7 +55,8 @@ type Config struct {
 
 // Network keeps the configurations that a reader has verified. It is safe for concurrent use.
 type Network struct {
-	config Config
+	config  Config
+	tracker objections.Tracker
 
 	mu       sync.Mutex
 	known    knowledge
@@ -74,7 +76,8 @@ type knowledge struct {
 
 // New returns a network about which only the configuration is known.
 func New(config Config) *Network {
-	return &Network{config: config, known: knowledge{trust: config.Trust}, order: new(failover.Order)}
+	return &Network{config: config, known: knowledge{trust: config.Trust}, order: new(failover.Order),
+		tracker: objections.Tracker{Cache: trackerCache(config)}}
 }
 
 // Trust returns the pinned trust bundle, extended by every verified configuration.

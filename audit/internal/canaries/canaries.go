@@ -8,6 +8,7 @@
 //     the list, or has a risk.
 //
 // source.go proves the tests and shares the proof among readers. canaries.go derives the risks for a bill.
+// equivocations.go gives the same readers the other objections that no bundle proves.
 package canaries
 
 import (

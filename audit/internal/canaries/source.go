@@ -21,7 +21,7 @@ import (
 var errReplaced = fmt.Errorf("%w: %w; ask a replica that is up to date", history.ErrUndecided, trust.ErrReplaced)
 
 // Source is the client of a replica that remembers its last proof of the canary tests. Readers that get the same
-// Source as their client share that proof. It is safe for concurrent use.
+// Source as their client share that proof, and that of the equivocations. It is safe for concurrent use.
 type Source struct {
 	ledgerv1.LedgerServiceClient
 	shared *shared
@@ -29,7 +29,8 @@ type Source struct {
 
 // shared is the state that a Source has in common with those from Source.With.
 type shared struct {
-	cache string // see history.Replica
+	cache   string // see history.Replica
+	tracker *objections.Tracker
 
 	mu   sync.Mutex
 	last *proof // nil before the first
@@ -52,7 +53,7 @@ func SourceOf(client ledgerv1.LedgerServiceClient) *Source {
 	if s, ok := client.(*Source); ok {
 		return s
 	}
-	s := &Source{LedgerServiceClient: client, shared: new(shared)}
+	s := &Source{LedgerServiceClient: client, shared: &shared{tracker: objections.TrackerOf(client)}}
 	if view, ok := client.(interface{ Statements() history.Replica }); ok {
 		s.shared.cache = view.Statements().Cache
 	}

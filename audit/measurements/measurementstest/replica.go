@@ -231,6 +231,12 @@ func (r *Replica) ListConfigurations(context.Context, *ledgerv1.ListConfiguratio
 	return nil, errEarlierBuild
 }
 
+// ListEvents implements ledgerv1.LedgerServiceClient. It always fails.
+func (r *Replica) ListEvents(context.Context, *ledgerv1.ListEventsRequest,
+	...grpc.CallOption) (*ledgerv1.ListEventsResponse, error) {
+	return nil, errEarlierBuild
+}
+
 // Scales returns a replica with two scales under the table "br". m-1 has four measurements a minute apart, one of
 // them refused as too light. m-2 has one.
 func Scales(t testing.TB) *Replica {

@@ -25,6 +25,7 @@ import (
 type noticeDraft struct {
 	folders noticeFolders
 	files   map[string][]byte // by their names in a notice's folder
+	served  []byte            // the bundle with its standing, as the replica sent it
 	module  []byte            // nil if it is built in or not available
 	checked *receiptcheck.Verified
 
@@ -59,7 +60,23 @@ func (w *noticeWriter) fetch(ctx context.Context, l listRow, folders noticeFolde
 			"the replica sent counter %d of meter %s, want counter %d of meter %s; ask another one with --server",
 			r.Sample.Counter, r.Sample.MeterID, l.counter, l.meter)}
 	}
+	if err := w.addEquivocations(ctx, n); err != nil {
+		return nil, err
+	}
 	return n, w.addReveals(ctx, n.checked)
+}
+
+// addEquivocations adds the meter's equivocations up to the checkpoint of a verified bundle, which cannot contain them.
+func (w *noticeWriter) addEquivocations(ctx context.Context, n *noticeDraft) error {
+	checked := n.checked
+	if a := checked.Assessment(); checked.Verdict != receipt.Verified || a.Unsettled() || a.AsOf == "" {
+		return nil // no notice is written from such an answer
+	}
+	all, err := objections.TrackerOf(w.replica).ForBundle(ctx, w.replica, w.trust, n.served)
+	if err != nil {
+		return base.Undecided(ctx, err)
+	}
+	return checked.LearnEquivocations(all.Of(checked.Receipt.Sample.MeterID))
 }
 
 // fetchFiles sets all fields of n except folders and checked.
@@ -73,6 +90,7 @@ func (w *noticeWriter) fetchFiles(ctx context.Context, l listRow, n *noticeDraft
 	if err != nil {
 		return err
 	}
+	n.served = answer.GetBundle()
 	bundle, err := receiptfile.WithoutStanding(answer.GetBundle())
 	if err != nil {
 		return err
@@ -186,6 +204,10 @@ func (n *noticeDraft) checkComplete(ctx context.Context, a *receipt.Assessment) 
 	if unproven || n.checked.Unused != "" || a.AsOf == "" {
 		return base.Undecided(ctx, fmt.Errorf("objections could not be ruled out: %s", cmp.Or(n.checked.Unused,
 			"the replica did not prove that it sent all of them; ask another one with --server")))
+	}
+	if n.checked.Contents.Register != nil && slices.Contains(a.Caveats, receipt.CaveatEquivocationsUnproven) {
+		return base.Undecided(ctx, errors.New("objections could not be ruled out: the replica did not prove the security "+
+			"events; give an observer's key with --as, or ask another replica with --server"))
 	}
 	if a.TableUnproven() {
 		return base.Undecided(ctx, fmt.Errorf("the tolerance could not be checked: %w", cmp.Or(n.tableErr, errors.New(

@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/screen"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
@@ -31,6 +32,8 @@ type shownMeter struct {
 	NationalTable   string          `json:"national_table"`
 	ResponsibleBody string          `json:"responsible_body,omitempty"` // empty if it is the network's only body
 	Doubts          []doubtedPeriod `json:"doubts"`
+
+	Equivocations *drafting.Equivocations `json:"equivocations"`
 }
 
 // NewMeterShow returns the command "lacre meter show".
@@ -42,8 +45,9 @@ func NewMeterShow(a *base.App) *cobra.Command {
 		Use:   "show METER",
 		Short: "Show a meter's status, site, certificate and module",
 		Long: `Shows a meter as the certified ledger has it for a measurement captured now, or
-at --at, and the periods that are in doubt. "lacre meter history" has the
-module's parameters and every statement about the meter.
+at --at, the periods that are in doubt, and whether its key has signed a counter
+twice. "lacre meter history" has the module's parameters and every statement
+about the meter.
 
 The exit code is 0 for any registered meter, whatever its status. It is 2 if every
 replica had lost contact with the others by that time; see --stale.`,
@@ -52,12 +56,16 @@ replica had lost contact with the others by that time; see --stale.`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			capture := drafting.OrNow(at)
-			life, err := readMeterLife(c.Context(), t.AsOf(time.Unix(0, capture)), networkID, args[0])
+			desk := drafting.Desk{Network: t.AsOf(time.Unix(0, capture)), NetworkID: networkID}
+			life, err := desk.MeterLife(c.Context(), args[0])
 			if err != nil {
 				return err
 			}
 			shown, err := describeMeter(life, capture)
 			if err != nil {
+				return err
+			}
+			if shown.Equivocations, err = desk.Equivocations(c.Context(), life); err != nil {
 				return err
 			}
 			s := shown.summary()
@@ -140,8 +148,35 @@ func (m *shownMeter) summary() base.Summary {
 		s.Warnings = append(s.Warnings, "The parameters in force at that time were corrected. The site, the seal and "+
 			"the table are shown as corrected.")
 	}
+	addEquivocations(&s, m.Equivocations)
 	addDoubts(&s, m.Doubts)
 	return s
+}
+
+// addEquivocations states what follows from the proofs that a meter's key signed a counter twice.
+func addEquivocations(s *base.Summary, found *drafting.Equivocations) {
+	if found.Unproven {
+		s.Warnings = append(s.Warnings, receipt.CaveatEquivocationsUnproven.Text())
+	}
+	if len(found.Events) == 0 {
+		return
+	}
+	newest := found.Events[len(found.Events)-1]
+	proof := fmt.Sprintf("A key of this meter signed counter %d twice, as record %d of %s proves", newest.Counter,
+		newest.Record, newest.BlockTime)
+	if n := len(found.Events); n > 1 {
+		proof += fmt.Sprintf("; \"lacre events\" lists all %d proofs", n)
+	}
+	const earlier = "Earlier records are for the notified body to doubt (\"lacre meter doubt\")."
+	if !found.Contesting {
+		s.Warnings = append(s.Warnings, proof+". That key was replaced. Values that were contested stay so. "+earlier)
+		return
+	}
+	s.Tone = screen.Bad
+	s.Verdict += ", but its measurements are contested"
+	s.Problems = append(s.Problems, proof+".",
+		"That counter and every record after the first proof have no value to use. "+earlier,
+		"Only a re-verification with a new key ends this (docs/operate/incidents.md#two-devices-use-one-key).")
 }
 
 // effectiveStanding returns a meter's standing, unless only its module's approval keeps it from measuring.

@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/view"
 )
 
@@ -92,6 +93,9 @@ func (t *todayFlags) consult(ctx context.Context, x *examination) error {
 			return err
 		}
 		x.Today, standing, statementsErr = history.Since(snapshot, seen, r, time.Now().UnixNano())
+		if statementsErr == nil {
+			standing, statementsErr = withEquivocations(ctx, v, snapshot.Head(), r, x.Today.Lives)
+		}
 		current, err = history.Current(ctx, v, snapshot, x.checked.Sizes())
 		return err
 	})
@@ -113,4 +117,15 @@ func (t *todayFlags) consult(ctx context.Context, x *examination) error {
 		return receiptfile.Learn(ctx, x.checked, standing, x.Today.Lives)
 	}
 	return nil
+}
+
+// withEquivocations adds the meter's equivocations up to a block to lives, and returns the resulting standing.
+func withEquivocations(ctx context.Context, v *view.View, head state.BlockRef, r *receipt.Receipt,
+	lives *receipt.Lives) (*receipt.Standing, error) {
+	all, err := v.Equivocations(ctx, head)
+	if err != nil {
+		return nil, err
+	}
+	lives.Equivocations = all.Of(r.Sample.MeterID)
+	return receipt.StandingOf(r.Measurement, r.Proof.Index, lives)
 }

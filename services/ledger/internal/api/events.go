@@ -1,12 +1,15 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/binary"
+	"slices"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/wire"
@@ -160,4 +163,29 @@ func (s *Server) listedEvent(index uint64, leaf []byte) (*ledgerv1.ListedEvent, 
 	report.Evidence = nil
 	listed.Report, err = wire.Encode(report)
 	return listed, err
+}
+
+// equivocationsOf returns the certified equivocations of a meter.
+func (s *Server) equivocationsOf(meter string) (*receipt.Equivocations, error) {
+	certified := s.Collector.Newest().Block.Size
+	prefix := state.PrefixEquivocal + meter + "\x00"
+	var list []receipt.Equivocation
+	err := s.Store.Scan([]byte(prefix), nil, func(key, value []byte) bool {
+		if index := binary.BigEndian.Uint64(value); index < certified {
+			list = append(list, receipt.Equivocation{Index: index, Counter: binary.BigEndian.Uint64(key[len(prefix):])})
+		}
+		return true
+	})
+	if err != nil {
+		return nil, err
+	}
+	slices.SortFunc(list, func(a, b receipt.Equivocation) int { return cmp.Compare(a.Index, b.Index) })
+	for i := range list {
+		block, err := epoch.BlockOf(s.Store, list[i].Index)
+		if err != nil {
+			return nil, err
+		}
+		list[i].BlockTimeUnixNano = block.BlockTimeUnixNano
+	}
+	return &receipt.Equivocations{List: list}, nil
 }

@@ -30,6 +30,9 @@ func (s *Server) ListMeasuredValues(ctx context.Context,
 		_, found := slices.BinarySearch(tested, counter)
 		return found
 	}
+	if v.reader.Equivocations, err = s.equivocationsOf(request.GetMeterId()); err != nil {
+		return nil, err
+	}
 	response := &ledgerv1.ListMeasuredValuesResponse{NextPageToken: token}
 	for _, found := range list {
 		m, err := v.of(ctx, found)

@@ -48,6 +48,8 @@ type bundleFiles struct {
 	Bundle   []byte `json:"bundle"`
 	Register []byte `json:"register,omitempty"`
 	Table    []byte `json:"table,omitempty"` // only if a correction names another national table
+	// Equivocations holds those of the meter. Only a comparison with today's ledger has it.
+	Equivocations *receipt.Equivocations `json:"equivocations,omitempty"`
 }
 
 // filesOf returns a replica's bundle with its companion files. It omits a table that no replica proves, because the

@@ -65,6 +65,10 @@ func (s *Server) challenged(r *http.Request) (any, error) {
 	if err := register.loadDoubts(r.Context()); err != nil {
 		return nil, err
 	}
+	equivocations, err := s.equivocations(r.Context(), register.ledger)
+	if err != nil {
+		return nil, err
+	}
 	filter := objections.Filter{Doubts: register.doubts,
 		Module: func(id digest.Digest) (*statev1.Algorithm, *approval.Approval, error) {
 			of, err := register.moduleOf(id)
@@ -74,8 +78,12 @@ func (s *Server) challenged(r *http.Request) (any, error) {
 			return of.value, of.terms, nil
 		}}
 	err = register.each(r.Context(), ids, func(m *registered) error {
-		if may, err := filter.MayObject(m.id, m.meter, day, false); err != nil || !may {
+		may, err := filter.MayObject(m.id, m.meter, day, false)
+		if err != nil {
 			return err
+		}
+		if !may && !equivocations.Has(m.id) {
+			return nil
 		}
 		if examined++; examined > maxExamined {
 			answer.Unexamined = append(answer.Unexamined, m.id)

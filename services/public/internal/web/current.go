@@ -81,11 +81,15 @@ func (s *Server) catchUp(ctx context.Context, size uint64) (*follower.Snapshot, 
 	return snapshot, nil
 }
 
-// todaysFiles fetches a measurement's bundle without its raw vector. It skips a replica that is behind the snapshot or
-// hides the reveal of a canary test.
+// todaysFiles fetches a measurement's bundle without its raw vector, and the meter's equivocations. It skips a replica
+// that is behind the snapshot or hides the reveal of a canary test.
 func (s *Server) todaysFiles(ctx context.Context, snapshot *follower.Snapshot,
 	code notice.Code) (*bundleFiles, error) {
 	known, err := s.revealsOf(ctx, snapshot, code.MeterID)
+	if err != nil {
+		return nil, err
+	}
+	equivocations, err := s.equivocations(ctx, snapshot)
 	if err != nil {
 		return nil, err
 	}
@@ -108,5 +112,7 @@ func (s *Server) todaysFiles(ctx context.Context, snapshot *follower.Snapshot,
 	if err != nil {
 		return nil, err
 	}
-	return s.filesOf(ctx, answer), nil
+	files := s.filesOf(ctx, answer)
+	files.Equivocations = equivocations.Of(code.MeterID)
+	return files, nil
 }

@@ -987,6 +987,7 @@ components:
         bundle: {type: string, contentEncoding: base64}
         register: {type: string, contentEncoding: base64}
         table: {type: string, contentEncoding: base64, description: Only if a correction names another national table.}
+        equivocations: {$ref: "#/components/schemas/Equivocations"}
     CurrentRequest:
       type: object
       required: [sizes]
@@ -1000,6 +1001,19 @@ components:
         certificate: {type: string, contentEncoding: base64}
         prefixes: {type: array, items: {$ref: "#/components/schemas/Prefix"}}
         files: {$ref: "#/components/schemas/BundleFiles"}
+    Equivocations:
+      type: object
+      description: The proofs that the meter's key signed a counter twice, in the order of the ledger.
+      properties:
+        list: {type: array, items: {$ref: "#/components/schemas/Equivocation"}}
+        unproven: {type: boolean, description: "The server has only a replica's word for the list."}
+    Equivocation:
+      type: object
+      required: [record, blockTimeUnixNano, counter]
+      properties:
+        record: {type: integer}
+        blockTimeUnixNano: {type: integer}
+        counter: {type: integer}
     Prefix:
       type: object
       required: [size, root]

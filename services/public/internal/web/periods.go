@@ -74,6 +74,9 @@ func (s *Server) periods(ctx context.Context, ledger *follower.Snapshot, m *regi
 	if err != nil {
 		return nil, err
 	}
+	if index.Equivocations, err = s.equivocations(ctx, ledger); err != nil {
+		return nil, err
+	}
 	found, err := index.Periods(m.id, span, ledger.Head().BlockTimeUnixNano)
 	var list []period
 	for _, p := range found {

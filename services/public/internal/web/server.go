@@ -22,6 +22,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/services/public/page"
@@ -64,6 +65,7 @@ type Server struct {
 
 	directory  directory
 	reveals    reveals
+	tracker    objections.Tracker
 	siteReads  chan struct{} // a semaphore with one slot, because grouping by site takes memory for every meter
 	trendReads chan struct{} // a semaphore with maxTrendReads slots
 }

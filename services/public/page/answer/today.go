@@ -22,6 +22,8 @@ type todaysLedger struct {
 		Bundle   []byte `json:"bundle"`
 		Register []byte `json:"register"`
 		Table    []byte `json:"table"`
+		// Equivocations rests on the server's word, because no proof for one meter exists.
+		Equivocations *receipt.Equivocations `json:"equivocations"`
 	} `json:"files"`
 }
 
@@ -97,6 +99,9 @@ func (t *todaysLedger) verify(file *receiptcheck.Verified, o receiptcheck.Option
 		return nil, errors.New("the keys that signed the server's bundle have been replaced")
 	case newest.Summary.Standing == nil:
 		return nil, errors.New("the server's bundle lacks the meter's history")
+	}
+	if err := newest.LearnEquivocations(t.Files.Equivocations); err != nil {
+		return nil, err
 	}
 	return newest, keepsObjections(newest.Summary.Standing, file.Objections())
 }

@@ -46,6 +46,7 @@ lacre.assessmentWords = lacre.words({
     meterDecommissioned: "the {device} was later declared out of service for the time of this measurement",
     meterSealBroken: "the seal was later found broken",
     meterKeyCompromised: "the {device}'s key was later reported compromised",
+    meterEquivocated: "the {device}'s key signed a counter twice",
     meterCorrected: "after a correction, the {device} was not in service at the time",
     meterChanged: "the {device}'s data were later changed",
     verificationReplaced: "the {device}'s verification no longer covers the time of this measurement",
@@ -69,6 +70,7 @@ lacre.assessmentWords = lacre.words({
     registrationCorrected: "A later correction of the {device}'s registered data changes no value",
     periodUnknown: "The times in the record are unusable, so objections were checked only for the time of signing",
     ledgerUnconfirmed: "It could not be confirmed that today's ledger contains this record",
+    equivocationsUnproven: "Whether the {device}'s key signed a counter twice rests on one replica's word",
     signersReplaced: "Anyone who obtained the retired keys could have forged this record",
     signedBeyondEpoch: "The signatures are valid, but the ledger retired those keys before this block. Keep this " +
       "file as evidence, and request the measurement again: the ledger may still have it",
@@ -101,6 +103,7 @@ lacre.assessmentWords = lacre.words({
     meterDecommissioned: "o {device} foi desativado com efeito retroativo",
     meterSealBroken: "constatou-se depois que o lacre estava rompido",
     meterKeyCompromised: "a chave do {device} foi declarada comprometida",
+    meterEquivocated: "a chave do {device} assinou duas medições com o mesmo número",
     meterCorrected: "segundo uma correção, o {device} não estava em serviço na ocasião",
     meterChanged: "os dados do {device} foram alterados depois",
     verificationReplaced: "a verificação do {device} deixou de cobrir essa data",
@@ -125,6 +128,8 @@ lacre.assessmentWords = lacre.words({
     periodUnknown: "Os horários do registro não são confiáveis, por isso só se conferiu se há contestação para o " +
       "momento da assinatura",
     ledgerUnconfirmed: "Não foi possível confirmar que o livro de registros de hoje contém este registro",
+    equivocationsUnproven: "Só há a palavra de uma réplica sobre se a chave do {device} assinou duas medições com " +
+      "o mesmo número",
     signersReplaced: "Quem tiver obtido as chaves desativadas pode ter forjado este registro",
     signedBeyondEpoch: "As assinaturas são válidas, mas o livro de registros desativou essas chaves antes deste " +
       "bloco. Guarde este arquivo como prova e peça a medição de novo: o livro talvez ainda a tenha",
