@@ -31,9 +31,10 @@ type batch struct {
 	ledgerBlocks uint64
 	skipped      int64 // if not 0, captures before this time may be missing
 
-	// reassessAt, if not 0, is the last record of a migrated database. The batch then has reveals instead of blocks.
-	reassessAt uint64
-	reveals    []store.Entry
+	// reassessAt, if not 0, is the last record of a migrated database. The batch then has no blocks.
+	reassessAt    uint64
+	reveals       []store.Entry
+	equivocations []store.Entry
 
 	// recovery, if not nil, has dropped blocks of the database. The batch then has nothing else.
 	recovery *governance.Configuration
@@ -128,7 +129,7 @@ func (s *Service) write(ctx context.Context, db *store.Store, batches <-chan bat
 				return db.Abandon(ctx, *b.recovery)
 			}
 			if b.reassessAt != 0 {
-				if err := db.Reassess(ctx, b.reveals, b.reassessAt); err != nil {
+				if err := db.Reassess(ctx, b.reveals, b.equivocations, b.reassessAt); err != nil {
 					return fmt.Errorf("assess the measurements again: %w", err)
 				}
 				s.database.problem.Store(nil)

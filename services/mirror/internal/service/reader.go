@@ -43,16 +43,19 @@ type reader struct {
 	batches chan<- batch
 	opened  opened
 
-	next     uint64              // height of the next block to send to the writer
-	root     string              // root of the ledger's tree before that block
-	at       *blocks.Position    // proven position before that block; nil if it must be proven again
-	history  *governance.History // verified against the trust bundle
-	earliest int64               // capture time from which measurements are wanted
-	full     uint64              // height of the first block whose measurements are read
-	located  bool                // whether the field full has its final value
-	skipped  int64               // see batch.skipped
-	reassess bool                // whether the writer still needs the measurements that the reveals name
-	reveals  []receipt.Stated    // those in a migrated database
+	next     uint64                    // height of the next block to send to the writer
+	root     string                    // root of the ledger's tree before that block
+	at       *blocks.Position          // proven position before that block; nil if it must be proven again
+	history  *governance.History       // verified against the trust bundle
+	earliest int64                     // capture time from which measurements are wanted
+	full     uint64                    // height of the first block whose measurements are read
+	located  bool                      // whether the field full has its final value
+	skipped  int64                     // see batch.skipped
+	reassess bool                      // whether the writer still needs the measurements that the reveals name
+	reveals  []receipt.Stated          // those in a migrated database
+	tracker  objections.Tracker        // finds the equivocations in blocks that are not read in full
+	tracked  *objections.Equivocations // its last result
+	inOrder  []receipt.Equivocation    // those of tracked
 	ring     failover.Ring
 	patience time.Duration
 }
@@ -188,6 +191,7 @@ func (r *reader) ask(ctx context.Context, client ledgerv1.LedgerServiceClient, h
 	}
 	defer send() // the blocks read before an error are proven, so keep them
 
+	alive := func() { watchdog.Reset(r.patience) }
 	l := blocks.At(client, head)
 	if err := r.trusted(asking, client, head); err != nil {
 		return err
@@ -196,21 +200,31 @@ func (r *reader) ask(ctx context.Context, client ledgerv1.LedgerServiceClient, h
 		return err
 	}
 	if r.next == 0 && r.full > 0 {
-		if b.blocks, err = r.statements(asking, client, l); err != nil {
+		skipped, err := r.statements(asking, client, l)
+		if err == nil && len(skipped) > 0 {
+			err = r.addEquivocations(asking, client, head, &skipped[0], 0, alive)
+		}
+		if err != nil {
 			return err
 		}
+		b.blocks = skipped
 		send()
 	}
 	if err := r.resume(asking, l); err != nil {
 		return err
 	}
-	alive := func() { watchdog.Reset(r.patience) }
 	if r.reassess {
 		migrated := batch{reassessAt: r.at.Last.Size - 1}
 		for _, st := range r.reveals {
 			migrated.reveals = append(migrated.reveals, store.Entry{Index: r.at.Last.Size, Statement: &st})
 		}
 		if err := findTested(asking, client, head, migrated.reveals, alive); err != nil {
+			return err
+		}
+		if migrated.equivocations, err = r.equivocations(asking, client, head, 0, r.at.Last.Size, alive); err != nil {
+			return err
+		}
+		if err := findTested(asking, client, head, migrated.equivocations, alive); err != nil {
 			return err
 		}
 		watchdog.Stop()
@@ -232,8 +246,13 @@ func (r *reader) ask(ctx context.Context, client ledgerv1.LedgerServiceClient, h
 			}
 			alive()
 			block, err := store.Decode(proven)
-			if err == nil && part.view == blocks.Records {
+			if err != nil {
+				return err
+			}
+			if part.view == blocks.Records {
 				err = findTested(asking, client, head, block.Entries, alive)
+			} else {
+				err = r.addEquivocations(asking, client, head, &block, block.FirstIndex, alive)
 			}
 			if err != nil {
 				return err
@@ -248,15 +267,12 @@ func (r *reader) ask(ctx context.Context, client ledgerv1.LedgerServiceClient, h
 	return nil
 }
 
-// findTested gives each reveal among the entries the measurements before that entry whose counters it names. It calls
-// alive after each answer.
+// findTested gives each reveal and each equivocation among the entries the measurements before that entry whose
+// counters it names. It calls alive after each answer.
 func findTested(ctx context.Context, client ledgerv1.LedgerServiceClient, head state.BlockRef, entries []store.Entry,
 	alive func()) error {
 	for i, e := range entries {
-		if e.Statement == nil {
-			continue
-		}
-		signals, err := objections.SignalsOf(*e.Statement)
+		signals, err := countersOf(e)
 		if err != nil {
 			return err
 		}

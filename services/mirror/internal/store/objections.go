@@ -62,11 +62,12 @@ func without(rows, others []rangeRow) []rangeRow {
 	return rows
 }
 
-// replace replaces the objections to the measurements of a meter or a module, except the canaries. The argument column
-// is "meter" or "module". It returns the ranges in which an objection was added or lifted.
+// replace replaces the objections to the measurements of a meter or a module, except those that name a single
+// measurement. The argument column is "meter" or "module". It returns the ranges in which an objection was added or
+// lifted.
 func (s *Store) replace(ctx context.Context, column, id string, set *receipt.ObjectionSet) ([]rangeRow, error) {
 	const columns = "SELECT statement, reason, effect, why, from_record, until_record, from_ns, until_ns, "
-	where := " WHERE " + column + " = $1 AND effect <> 'canary'"
+	where := " WHERE " + column + " = $1 AND NOT " + isSingle
 	var before, after []rangeRow
 	err := s.each(ctx, columns+"FALSE, 0, 9223372036854775807 FROM objections"+where+" UNION ALL "+
 		columns+"TRUE, period_from_ns, period_until_ns FROM period_objections"+where, []any{id}, func(rows *sql.Rows) error {
@@ -80,7 +81,9 @@ func (s *Store) replace(ctx context.Context, column, id string, set *receipt.Obj
 		return nil, err
 	}
 	for _, r := range set.Ranges {
-		after = append(after, without([]rangeRow{s.rowOf(r)}, after)...)
+		if r.Counters.Empty() {
+			after = append(after, without([]rangeRow{s.rowOf(r)}, after)...)
+		}
 	}
 	changed := slices.Concat(without(before, after), without(after, before))
 	if len(changed) == 0 {
@@ -111,6 +114,19 @@ func (s *Store) insertRange(ctx context.Context, column, id string, r rangeRow) 
 		", $10, $11)", append(args, r.spans[period].From, r.spans[period].Until)...)
 }
 
+// insertSingle adds an objection to one measurement of a meter.
+func (s *Store) insertSingle(ctx context.Context, meter string, o receipt.Objection, c receipt.Case) error {
+	index := int64(c.Index)
+	r := s.rowOf(receipt.Range{Objection: o, Records: receipt.Span{From: index, Until: index + 1},
+		Captures: receipt.Span{From: c.Captured, Until: c.Captured + 1}})
+	return s.insertRange(ctx, "meter", meter, r)
+}
+
+// includes reports whether the options include a measurement.
+func (s *Store) includes(m *receipt.Measurement) bool {
+	return m.Sample.CapturedAtUnixNano >= s.options.FromUnixNano && s.wanted(m.Sample.MeterID)
+}
+
 // markCanary adds an objection to a measurement for each reveal that shows it to be a canary. It reports whether there
 // is such a reveal in x.
 func (s *Store) markCanary(ctx context.Context, x *objections.Index, e Entry) (bool, error) {
@@ -118,11 +134,9 @@ func (s *Store) markCanary(ctx context.Context, x *objections.Index, e Entry) (b
 	if err != nil {
 		return false, &RefusedError{err}
 	}
-	index, captured := int64(e.Index), e.Measurement.Sample.CapturedAtUnixNano
+	c := receipt.CaseOf(e.Measurement, e.Index, nil)
 	for _, o := range list {
-		r := s.rowOf(receipt.Range{Objection: o, Records: receipt.Span{From: index, Until: index + 1},
-			Captures: receipt.Span{From: captured, Until: captured + 1}})
-		if err := s.insertRange(ctx, "meter", e.Measurement.Sample.MeterID, r); err != nil {
+		if err := s.insertSingle(ctx, e.Measurement.Sample.MeterID, o, c); err != nil {
 			return false, err
 		}
 	}
@@ -137,7 +151,7 @@ func (s *Store) reveal(ctx context.Context, reveal Entry) (found []int64, err er
 		return nil, &RefusedError{err}
 	}
 	for _, e := range reveal.Tested {
-		if m := e.Measurement.Sample; m.CapturedAtUnixNano < s.options.FromUnixNano || !s.wanted(m.MeterID) {
+		if !s.includes(e.Measurement) {
 			continue
 		}
 		if is, err := s.markCanary(ctx, x, e); err != nil {

@@ -33,14 +33,20 @@ func (s *Store) Reveals() []receipt.Stated {
 }
 
 // Reassess assesses the measurements of a migrated database again, and lists the changed ones in reassessed.
-// The entries are the reveals with their measurements. The change feed gets one row, whose cursor is the last record
-// in the database. That record is a block's header, so only an earlier upgrade at the same block can have used it.
-func (s *Store) Reassess(ctx context.Context, reveals []Entry, lastRecord uint64) error {
+// The entries are the reveals and the equivocations, with their measurements. The change feed gets one row, whose
+// cursor is the last record in the database. That record is a block's header, so only an earlier upgrade at the same
+// block can have used it.
+func (s *Store) Reassess(ctx context.Context, reveals, equivocations []Entry, lastRecord uint64) error {
 	cursor := int64(lastRecord)
 	return s.transact(ctx, func() error {
 		if s.upgradedFrom == 1 {
 			if err := s.reassessVersion1(ctx, reveals); err != nil {
 				return err
+			}
+		}
+		if s.upgradedFrom < 4 {
+			if err := s.reassessEquivocations(ctx, equivocations); err != nil {
+				return fmt.Errorf("apply the equivocations: %w", err)
 			}
 		}
 		err := s.eachResult(ctx, "refusal IS NULL", func(r storedResult) error { return s.refuseIfInvalid(ctx, r, cursor) })
@@ -105,15 +111,23 @@ func (s *Store) reassessEach(ctx context.Context, column string) error {
 		return err
 	}
 	for _, id := range ids {
-		changed, err := s.assess(ctx, column, id)
-		if err != nil {
+		if err := s.reassess(ctx, column, id); err != nil {
 			return err
 		}
-		for _, r := range changed {
-			query, args := s.selectIn(column, id, r)
-			if err := s.reassessed(ctx, query, args...); err != nil {
-				return err
-			}
+	}
+	return nil
+}
+
+// reassess recomputes the objections for one meter or module.
+func (s *Store) reassess(ctx context.Context, column, id string) error {
+	changed, err := s.assess(ctx, column, id)
+	if err != nil {
+		return err
+	}
+	for _, r := range changed {
+		query, args := s.selectIn(column, id, r)
+		if err := s.reassessed(ctx, query, args...); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -117,9 +117,8 @@ func (s *Store) life(ctx context.Context, column, value string) (l []receipt.Sta
 	return l, err
 }
 
-// assess recomputes the rows of a meter or a module from all statements on it. The argument column is "meter" or
-// "module". It returns the ranges in which an objection was added or lifted.
-func (s *Store) assess(ctx context.Context, column, id string) ([]rangeRow, error) {
+// indexOf returns the statements on a meter or a module, with the equivocations. column is as for assess.
+func (s *Store) indexOf(ctx context.Context, column, id string) (*objections.Index, error) {
 	life, err := s.life(ctx, column, id)
 	if err != nil {
 		return nil, err
@@ -128,8 +127,20 @@ func (s *Store) assess(ctx context.Context, column, id string) ([]rangeRow, erro
 	if err != nil {
 		return nil, &RefusedError{err}
 	}
+	x.Equivocations = s.equivocations
+	return x, nil
+}
+
+// assess recomputes the rows of a meter or a module from all statements on it. The argument column is "meter" or
+// "module". It returns the ranges in which an objection was added or lifted.
+func (s *Store) assess(ctx context.Context, column, id string) ([]rangeRow, error) {
+	x, err := s.indexOf(ctx, column, id)
+	if err != nil {
+		return nil, err
+	}
 	meter, module := "", digest.Zero
 	if column == "meter" {
+		delete(s.counted, id)
 		meter, err = id, s.describe(ctx, id, x)
 	} else {
 		module, err = digest.Parse(id)

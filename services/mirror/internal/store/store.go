@@ -24,6 +24,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/internal/objections"
@@ -81,6 +82,8 @@ type Store struct {
 	droppedThrough int64 // newest record that Drop deleted
 	upgradedFrom   int   // the schema version under which the rows were assessed, while Reassessing is set
 	reveals        *objections.Index
+	equivocations  *objections.Equivocations
+	counted        map[string][]receipt.Range // a cache of countedRanges, by meter
 	terms          terms
 	pending        pending
 }
@@ -195,6 +198,9 @@ func (s *Store) load(ctx context.Context) error {
 	}
 	if s.reveals, err = objections.Of(reveals); err != nil {
 		return &RefusedError{err}
+	}
+	if err := s.loadEquivocations(ctx); err != nil {
+		return err
 	}
 	if from != s.options.FromUnixNano {
 		return refused("the database was created with from: %s, but the configuration has from: %s; restore that "+

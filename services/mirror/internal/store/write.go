@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -35,8 +34,10 @@ type Entry struct {
 	Statement   *receipt.Stated
 	Event       *recordv1.EventReport
 
-	// Tested holds the earlier measurements whose counters a reveal names. The caller sets it, because the database
-	// has no raw digests.
+	EventUnixNano int64 // the time of Event's block
+
+	// Tested holds the earlier measurements whose counters a reveal or an equivocation names. The caller sets it,
+	// because the database has no raw digests, and may have deleted the measurements.
 	Tested []Entry
 }
 
@@ -59,6 +60,13 @@ func Decode(proven *blocks.Block) (Block, error) {
 	return b, nil
 }
 
+// DecodeRecord is like Decode for the proven record at an index.
+func DecodeRecord(leaf []byte, index uint64, blockTimeUnixNano int64) (Entry, error) {
+	e := Entry{Index: index}
+	err := e.decode(leaf, blockTimeUnixNano)
+	return e, err
+}
+
 func (e *Entry) decode(leaf []byte, blockTime int64) (err error) {
 	if record.Kind(leaf) == record.KindMeasurement {
 		e.Measurement, err = receipt.ParseMeasurement(leaf)
@@ -71,6 +79,7 @@ func (e *Entry) decode(leaf []byte, blockTime int64) (err error) {
 			Envelope: record.ToEnvelope(r.GetStatement())}
 	case r.GetSecurityEvent() != nil:
 		e.Event = new(recordv1.EventReport)
+		e.EventUnixNano = blockTime
 		err = record.Decode(r.GetSecurityEvent().GetReport(), record.MaxBytes, e.Event)
 	}
 	return err
@@ -118,14 +127,7 @@ func (s *Store) entry(ctx context.Context, e Entry, recorded any) error {
 	case e.Statement != nil:
 		return s.statement(ctx, e)
 	}
-	var counter any
-	if n := e.Event.GetCounter(); n > 0 && n <= math.MaxInt64 {
-		counter = int64(n)
-	}
-	// Omit the event's evidence. It contains meters' signatures, from which notice codes can be derived.
-	return s.exec(ctx, "INSERT INTO security_events VALUES ($1, $2, $3, $4, $5, $6, $7)", int64(e.Index), recorded,
-		strings.ToLower(strings.TrimPrefix(e.Event.GetKind().String(), "EVENT_KIND_")), s.text(e.Event.GetReporter()),
-		s.text(e.Event.GetSubject()), counter, s.text(e.Event.GetDetail()))
+	return s.event(ctx, e)
 }
 
 // pending holds the rows that flush inserts in bulk.
@@ -153,6 +155,9 @@ func (s *Store) measurement(ctx context.Context, e Entry, recorded any) error {
 		return s.exec(ctx, "UPDATE meters SET filtered = TRUE WHERE meter = $1", id)
 	}
 	if _, err := s.markCanary(ctx, s.reveals, e); err != nil { // a signal can arrive after its reveal
+		return err
+	}
+	if err := s.markArriving(ctx, e); err != nil {
 		return err
 	}
 	a, err := s.approval(ctx, m.Approval)
