@@ -1,7 +1,7 @@
 package receipt
 
-// Objection is a statement or an Equivocation that contests or corrects a measurement's value. It has a line of English
-// text, and also structured fields with a stable ID so that a page can show it in the reader's language.
+// Objection is a statement or an Equivocation that contests or corrects a measurement's value. It has a line of
+// English text, and also structured fields with a stable ID so that a page can show it in any language.
 type Objection struct {
 	ID   ObjectionID `json:"id"`
 	Text string      `json:"text"`

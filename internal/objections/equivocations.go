@@ -107,8 +107,8 @@ func (q *Equivocations) clone() Equivocations {
 	return other
 }
 
-// StillContested reports whether an equivocation contests the measurements that a meter records from now on. stated has
-// the statements on the meter. It ignores a key that a rollover replaced before its equivocation.
+// StillContested reports whether an equivocation contests the measurements that a meter records from now on.
+// stated has the statements on the meter. It ignores a key that a rollover replaced before its equivocation.
 func StillContested(meter string, stated []receipt.Stated, list []receipt.Equivocation) (bool, error) {
 	x, err := Of(stated)
 	if err != nil {

@@ -76,8 +76,8 @@ func TrackerOf(client ledgerv1.LedgerServiceClient) *Tracker {
 // At returns the equivocations up to a block, and possibly later ones. The caller must have verified the block's
 // certificate, and must use a new Tracker if replaced keys signed it.
 //
-// The result is unproven if it rests on the replica's word: the replica does not prove the register, or it withholds an
-// event from a caller who may not read samples. The error wraps blocks.ErrRefuted if an answer does not verify.
+// The result is unproven if it rests on the replica's word: the replica does not prove the register, or it withholds
+// an event from a caller who may not read samples. The error wraps blocks.ErrRefuted if an answer does not verify.
 func (t *Tracker) At(ctx context.Context, client ledgerv1.LedgerServiceClient,
 	head state.BlockRef) (*Equivocations, error) {
 	result := t.Known(head)
@@ -96,8 +96,8 @@ func (t *Tracker) At(ctx context.Context, client ledgerv1.LedgerServiceClient,
 	return result, nil
 }
 
-// ForBundle is like At for the checkpoint of an encoded bundle, whose certificate it verifies. The result is nil if the
-// bundle lacks the header of that block, without which the outcome is at best unknown.
+// ForBundle is like At for the checkpoint of an encoded bundle, whose certificate it verifies. The result is nil if
+// the bundle lacks the header of that block, without which the outcome is at best unknown.
 func (t *Tracker) ForBundle(ctx context.Context, client ledgerv1.LedgerServiceClient, trusted *trust.Bundle,
 	encoded []byte) (*Equivocations, error) {
 	bundle, err := receipt.ParseBundle(encoded)

@@ -15,10 +15,13 @@ import (
 // Equivocations returns the equivocations of all meters up to a block, which is the head or that of [View.State].
 func (v *View) Equivocations(ctx context.Context, head state.BlockRef) (*objections.Equivocations, error) {
 	found, err := v.Tracker().At(ctx, v, head)
-	if err != nil {
-		return nil, judged(err)
-	}
-	return found, nil
+	return found, judged(err)
+}
+
+// EquivocationsFor is like [objections.Tracker.ForBundle].
+func (v *View) EquivocationsFor(ctx context.Context, bundle []byte) (*objections.Equivocations, error) {
+	found, err := v.Tracker().ForBundle(ctx, v, v.Trust, bundle)
+	return found, judged(err)
 }
 
 // Tracker returns the tracker that the views of a network share. A view under replaced keys gets a new one, because

@@ -66,13 +66,13 @@ func (w *noticeWriter) fetch(ctx context.Context, l listRow, folders noticeFolde
 	return n, w.addReveals(ctx, n.checked)
 }
 
-// addEquivocations adds the meter's equivocations up to the checkpoint of a verified bundle, which cannot contain them.
+// addEquivocations adds the meter's equivocations up to the checkpoint of a verified bundle. No bundle has them.
 func (w *noticeWriter) addEquivocations(ctx context.Context, n *noticeDraft) error {
 	checked := n.checked
 	if a := checked.Assessment(); checked.Verdict != receipt.Verified || a.Unsettled() || a.AsOf == "" {
 		return nil // no notice is written from such an answer
 	}
-	all, err := objections.TrackerOf(w.replica).ForBundle(ctx, w.replica, w.trust, n.served)
+	all, err := w.fetchEquivocations(ctx, n.served)
 	if err != nil {
 		return base.Undecided(ctx, err)
 	}

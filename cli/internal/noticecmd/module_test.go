@@ -39,7 +39,8 @@ func TestANoticeHasTheModuleOnlyWhileItIsPublic(t *testing.T) {
 			w := &noticeWriter{dir: t.TempDir(), page: "https://radar.example/check/", zone: time.UTC,
 				stale: math.MaxInt64, trust: n.Trust(), reveals: must(objections.Of(nil)), runner: heightRunner{},
 				modules: map[digest.Digest][]byte{n.Algorithm: given}, replica: &fixedReplica{answer: answer},
-				fetchModule: func(context.Context, digest.Digest) []byte { return algorithm.Module }}
+				fetchEquivocations: noEquivocations,
+				fetchModule:        func(context.Context, digest.Digest) []byte { return algorithm.Module }}
 			row := w.process(t.Context(), listRow{meter: "m-1", counter: 1})
 			if row.Status != statusReady {
 				t.Fatalf("got %s: %s", row.Status, row.Reason)

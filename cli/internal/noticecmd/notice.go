@@ -237,6 +237,7 @@ func (r *noticeRun) openLedger(ctx context.Context, w *noticeWriter) error {
 	}
 	w.replica = v
 	w.fetchReveals = v.Reveals
+	w.fetchEquivocations = v.EquivocationsFor
 	w.trust = v.Trust
 	w.replicaErr = r.Present().CheckAge(v)
 	return nil

@@ -50,6 +50,9 @@ type noticeWriter struct {
 	fetchModule base.ModuleFetcher       // may be nil
 	exposed     int                      // the number of case files that keep a withheld module from an earlier run
 
+	// fetchEquivocations returns those up to the checkpoint of an encoded bundle.
+	fetchEquivocations func(ctx context.Context, bundle []byte) (*objections.Equivocations, error)
+
 	// Once a node is unreachable or too old, later rows fail at once with the same error.
 	replicaErr, gatewayErr error
 }

@@ -41,6 +41,10 @@ func (r *fixedReplica) GetBundle(context.Context, *ledgerv1.GetBundleRequest,
 	return r.answer, r.err
 }
 
+func noEquivocations(context.Context, []byte) (*objections.Equivocations, error) {
+	return new(objections.Equivocations), nil
+}
+
 // revealOf returns a reveal, at an index, of a test with one signal.
 func revealOf(t *testing.T, s *sample.Sample, index uint64) receipt.Stated {
 	t.Helper()
@@ -119,7 +123,7 @@ func TestOnlyAProvenUnchallengedMeasurementBecomesANotice(t *testing.T) {
 				t.Fatal(err)
 			}
 			w := &noticeWriter{dir: t.TempDir(), page: "https://radar.example/check/", zone: time.UTC,
-				stale: math.MaxInt64, trust: n.Trust(), reveals: reveals,
+				stale: math.MaxInt64, trust: n.Trust(), reveals: reveals, fetchEquivocations: noEquivocations,
 				replica: &fixedReplica{answer: &ledgerv1.GetBundleResponse{Bundle: encoded, RegisterProof: proof}}}
 			row := w.process(t.Context(), listRow{meter: c.meter, counter: 1})
 			if row.Status != c.status || row.exit != c.exit || !strings.Contains(row.Reason, c.cause) {
@@ -166,7 +170,7 @@ func TestAReissueNeedsTheSameProofsAsANotice(t *testing.T) {
 	writer := func() *noticeWriter {
 		return &noticeWriter{dir: t.TempDir(), page: "https://radar.example/check/", zone: time.UTC, reissue: true,
 			stale: math.MaxInt64, trust: n.Trust(), reveals: must(objections.Of(nil)), runner: heightRunner{},
-			modules: map[digest.Digest][]byte{n.Algorithm: algorithm.Module},
+			modules: map[digest.Digest][]byte{n.Algorithm: algorithm.Module}, fetchEquivocations: noEquivocations,
 			replica: &fixedReplica{answer: &ledgerv1.GetBundleResponse{Bundle: encoded, RegisterProof: n.RegisterProof(b)}}}
 	}
 	l := listRow{meter: "m-1", counter: 1}

@@ -47,8 +47,10 @@ func (w *world) cloned(before func()) {
 	w.pass(60, 90, "rolling")
 }
 
-var clonedOutcomes = []string{"cloned|1|unchallenged", "cloned|2|contested", "cloned|3|contested", "cloned|4|contested",
-	"rolling|1|unchallenged", "rolling|2|contested", "rolling|3|contested", "rolling|4|unchallenged"}
+var clonedOutcomes = []string{
+	"cloned|1|unchallenged", "cloned|2|contested", "cloned|3|contested", "cloned|4|contested",
+	"rolling|1|unchallenged", "rolling|2|contested", "rolling|3|contested", "rolling|4|unchallenged",
+}
 
 func TestAnEquivocationWithdrawsTickets(t *testing.T) {
 	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
