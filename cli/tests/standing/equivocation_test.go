@@ -292,9 +292,10 @@ func TestS3_AnAnonymousCallerLearnsOfAnEquivocation(t *testing.T) {
 	s.pass(m, 2)
 	s.lacre("bundle get m-1 1 --out @/1")
 	s.lacre("bundle get m-1 2 --out @/2")
+	// Speeds stay public, but only observers may now read the samples in an event.
 	next := proto.CloneOf(s.Config)
 	next.Header = s.Header(record.SubjectNetwork)
-	next.Visibility = []*recordv1.Visibility{{Audience: recordv1.Audience_AUDIENCE_CONCERNED}}
+	next.Visibility = []*recordv1.Visibility{{Instrument: "interval", Audience: recordv1.Audience_AUDIENCE_CONCERNED}}
 	s.collide(image)
 	s.accept(s.Sign(next, root()))
 
@@ -305,5 +306,7 @@ func TestS3_AnAnonymousCallerLearnsOfAnEquivocation(t *testing.T) {
 		s.agree("the caveat", nil, slices.Contains(a.Caveats, receipt.CaveatEquivocationsUnproven), true)
 	}
 	s.agree("receipt verify --today", nil, marks, ".x")
+	rows := s.notices("", s.measurements...)
+	s.agree("notices", nil, []string{rows[0].Status, rows[1].Status}, []string{"failed", "withheld"})
 	s.wantShown("its measurements are contested", "one replica's word")
 }
