@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"iter"
+	"math"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -109,6 +110,15 @@ func of(t *testing.T, n *receipttest.Network, module []byte, change func(*Option
 	return r
 }
 
+func TestDifferencesDoNotWrapAround(t *testing.T) {
+	for _, c := range [][3]int64{{5, 7, -2}, {math.MaxInt64 - 1, -2, math.MaxInt64}, {-3, math.MaxInt64, math.MinInt64},
+		{0, math.MinInt64, math.MaxInt64}, {-2, math.MinInt64, math.MaxInt64 - 1}} {
+		if got := subtract(c[0], c[1]); got != c[2] {
+			t.Errorf("%d minus %d is %d, want %d", c[0], c[1], got, c[2])
+		}
+	}
+}
+
 func TestCounterproof(t *testing.T) {
 	n := ledger(t)
 	if r := of(t, n, measuring(0), nil); r.Compared != 6 || r.Same != 6 || len(r.Cases) != 0 ||
@@ -117,7 +127,7 @@ func TestCounterproof(t *testing.T) {
 	}
 	r := of(t, n, measuring(-12), nil)
 	if r.Compared != 6 || r.Differ != 6 || r.Differences.Count != 6 ||
-		!reflect.DeepEqual(r.Differences.Edges, []string{"-1.2", "-1.1"}) ||
+		!reflect.DeepEqual(r.Differences.Edges, []string{"-1.2", "-1.1"}) || r.Quantiles.P95 != "-1.2" ||
 		len(r.Cases) != 6 || r.Cases[0].What() != "differs by -1.2 km/h" {
 		t.Errorf("one that gives less: %+v", r)
 	}

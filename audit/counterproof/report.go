@@ -42,7 +42,10 @@ type Report struct {
 	// recorded one.
 	Differences *daily.Values    `json:"differences,omitempty"`
 	Quantiles   *daily.Quantiles `json:"quantiles,omitempty"`
-	Cases       []Case           `json:"cases"` // the largest differences first, then refusals; at most MaxCases of each
+	// QuantileRanges is absent in the reports of releases up to 0.6.0, whose Quantiles are estimates.
+	QuantileRanges *daily.QuantileRanges `json:"quantile_ranges,omitempty"`
+
+	Cases []Case `json:"cases"` // the largest differences first, then refusals; at most MaxCases of each
 }
 
 // Checkpoint is a certified tree.
@@ -126,7 +129,7 @@ func (t *tally) add(j job, found abi.Output, schema *approval.Schema) {
 		t.RefusedThere++
 		c.Kind, c.Reason = RefusedThere, j.terms.Schema.CodeName(recordedCode)
 	default:
-		difference := found.Values[0] - j.Result.Values[0]
+		difference := subtract(found.Values[0], j.Result.Values[0])
 		if difference == 0 {
 			t.Same++
 			return
@@ -138,11 +141,25 @@ func (t *tally) add(j job, found abi.Output, schema *approval.Schema) {
 		}
 		c.Kind = Value
 		c.Difference = t.value.Value(difference).Quantity()
+		if difference == math.MinInt64 || difference == math.MaxInt64 {
+			c.Difference += " or more"
+		}
 		c.size = math.Abs(float64(difference))
 	}
 	if t.cases[c.Kind] = append(t.cases[c.Kind], c); len(t.cases[c.Kind]) >= 2*MaxCases {
 		t.cases[c.Kind] = first(t.cases[c.Kind])
 	}
+}
+
+// subtract returns a minus b. If that overflows, it returns an extreme of int64, which a histogram leaves out.
+func subtract(a, b int64) int64 {
+	switch {
+	case b < 0 && a > math.MaxInt64+b:
+		return math.MaxInt64
+	case b > 0 && a < math.MinInt64+b:
+		return math.MinInt64
+	}
+	return a - b
 }
 
 // first returns the MaxCases largest differences or, for refusals, the oldest.
@@ -179,7 +196,7 @@ func (t *tally) report(schema *approval.Schema) *Report {
 	slices.SortFunc(r.Reasons, func(a, b daily.Refusal) int { return cmp.Compare(a.Code, b.Code) })
 	r.Cases = slices.Concat([]Case{}, first(t.cases[Value]), first(t.cases[RefusedHere]), first(t.cases[RefusedThere]))
 	if t.Differ > 0 {
-		r.Differences, r.Quantiles = t.differences.Values(t.value)
+		r.Differences, r.Quantiles, r.QuantileRanges = t.differences.Publish(t.value)
 	}
 	return r
 }

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"path"
 	"regexp"
+	"slices"
 	"time"
 )
 
@@ -38,7 +39,7 @@ const (
 func MeterName(meter string) string { return "meters/" + meter + ".json" }
 
 // maxFileBytes exceeds the size of a summary of 100,000 meters.
-const maxFileBytes = 64 << 20
+const maxFileBytes = 128 << 20
 
 // id matches a valid identifier (docs/formats.md, Identifiers).
 var id = regexp.MustCompile(`^[a-z0-9](?:[a-z0-9.-]{0,62}[a-z0-9])?$`)
@@ -113,6 +114,15 @@ func (d Directory) ofDay(day string, pathOf func(string, bool) string, format st
 	return err
 }
 
+// laterFormats lists the later versions of each format, by its first version.
+var laterFormats = map[string][]string{
+	AssessmentsFormat: {AssessmentsFormat2},
+	InspectionsFormat: {InspectionsFormat2},
+	MeterFormat:       {MeterFormat2},
+	OutliersFormat:    {OutliersFormat2, OutliersFormat3},
+	SummaryFormat:     {SummaryFormat2},
+}
+
 // read decodes a file and checks its format. The string pointer must point to the destination's Format
 // field.
 func (d Directory) read(name, format string, found *string, into any) error {
@@ -131,8 +141,7 @@ func (d Directory) read(name, format string, found *string, into any) error {
 	if err := json.Unmarshal(b, into); err != nil {
 		return fmt.Errorf("daily: %s is damaged: %w", name, err)
 	}
-	second, revised := map[string]string{AssessmentsFormat: AssessmentsFormat2, OutliersFormat: OutliersFormat2}[format]
-	if *found != format && (!revised || *found != second) {
+	if *found != format && !slices.Contains(laterFormats[format], *found) {
 		return fmt.Errorf("daily: %s has the format %q, this program reads %q", name, *found, format)
 	}
 	return nil

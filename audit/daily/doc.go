@@ -20,6 +20,7 @@
 //     and they list those days.
 //   - A day is written to days/ once it is closed, which means that later records no longer count towards it. Its
 //     files then never change.
+//   - From version 2 on, each count and quantile is that of the values, unless its name says that it is an estimate.
 //   - No non-empty histogram bin has fewer than SmallCell values, and no figure is the value of a single measurement.
 //   - The package only reads and writes files. It uses neither the network nor the clock.
 package daily

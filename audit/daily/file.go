@@ -10,6 +10,12 @@ const (
 	OutliersFormat = "lacre/daily-outliers/v1"
 	// OutliersFormat2 has the same fields. It compares a meter's values only with days that have the same unit.
 	OutliersFormat2 = "lacre/daily-outliers/v2"
+	// OutliersFormat3 is like OutliersFormat2, and says in each description of a quantile that it is an estimate.
+	OutliersFormat3 = "lacre/daily-outliers/v3"
+	// In SummaryFormat2 and MeterFormat2, all counts and quantiles are exact, and the extremes of int64 are not values.
+	// In version 1, the quantiles and an instrument's histogram are estimates.
+	SummaryFormat2 = "lacre/daily-summary/v2"
+	MeterFormat2   = "lacre/daily-meter/v2"
 )
 
 // SmallCell is the minimum number of values in a non-empty histogram bin. It prevents someone who saw a car pass
@@ -84,10 +90,10 @@ type Instrument struct {
 	Name     string    `json:"name"`
 	Totals   Totals    `json:"totals"`
 	Refusals []Refusal `json:"refusals"`
-	// Values and Quantiles are aggregated from the published meter files, so they disclose nothing further. The count
-	// of a merged bin is spread evenly over its range.
-	Values    *Values    `json:"values,omitempty"`
-	Quantiles *Quantiles `json:"quantiles,omitempty"`
+	// Values covers the meters that have a published histogram; see PublishAll. Its counts are estimates in version 1.
+	Values         *Values         `json:"values,omitempty"`
+	Quantiles      *Quantiles      `json:"quantiles,omitempty"`
+	QuantileRanges *QuantileRanges `json:"quantile_ranges,omitempty"`
 }
 
 // Totals holds counts over all meters.
@@ -110,7 +116,7 @@ type Row struct {
 	Instrument string `json:"instrument,omitempty"` // name of the module in its approval, such as "speed"
 	Standing   string `json:"standing"`             // as of the checkpoint, such as "in service"
 
-	Measured uint64 `json:"measured"` // measurements with a value
+	Measured uint64 `json:"measured"` // measurements that the module did not refuse
 	Refused  uint64 `json:"refused"`  // measurements for which the module gave no value
 	Late     uint64 `json:"late"`     // beyond the lateness bound: not a legal result, and in neither count above
 
@@ -122,13 +128,22 @@ type Row struct {
 	Disagreements uint64 `json:"disagreements"`  // reports that endorsers signed different results
 	Odd           []Odd  `json:"odd,omitempty"`  // outvoted organisations, according to gateway reports
 
-	// Quantiles describes the measured value, as decimal text in Unit. It is absent if there are too few values or
-	// Hidden is set.
-	Quantiles *Quantiles `json:"quantiles,omitempty"`
-	Unit      string     `json:"unit,omitempty"`
+	// Quantiles and QuantileRanges describe the measured value, as decimal text in Unit. They are absent if there are
+	// too few values or Hidden is set. Quantiles is also absent if one of them is in a merged bin.
+	Quantiles      *Quantiles      `json:"quantiles,omitempty"`
+	QuantileRanges *QuantileRanges `json:"quantile_ranges,omitempty"`
+	Unit           string          `json:"unit,omitempty"`
 	// Hidden is set if the meter's values are not public and would disclose information about a
 	// household.
 	Hidden bool `json:"hidden,omitempty"`
+}
+
+// estimates returns the estimated quantiles of a row of either version, or nil if it has none.
+func (r *Row) estimates() *Quantiles {
+	if r.QuantileRanges != nil {
+		return &r.QuantileRanges.Estimate
+	}
+	return r.Quantiles
 }
 
 // Meter holds the details of one meter's day.
@@ -213,13 +228,24 @@ type Values struct {
 	Counts []uint64 `json:"counts"`
 }
 
-// Quantiles holds percentiles, estimated from the histogram.
+// Quantiles holds percentiles. Percentile p of n values is the value at index floor(n*p/100) in ascending order,
+// counting from 0. It is rounded down to the edge of its bin.
+//
+// Quantiles that come without QuantileRanges are from version 1. They are estimates, like QuantileRanges.Estimate.
 type Quantiles struct {
 	P05 string `json:"p05"`
 	P25 string `json:"p25"`
 	P50 string `json:"p50"`
 	P75 string `json:"p75"`
 	P95 string `json:"p95"`
+}
+
+// QuantileRanges holds the edges of the published bin that contains each percentile.
+type QuantileRanges struct {
+	From  Quantiles `json:"from"`
+	Until Quantiles `json:"until"` // exclusive
+	// Estimate assumes that the values are spread evenly over the bin. The true percentile can be anywhere in the bin.
+	Estimate Quantiles `json:"estimate"`
 }
 
 // Outliers lists a day's anomalies, the most significant first.

@@ -15,8 +15,9 @@ type Histogram struct {
 	// quantity of unknown scale.
 	Width int64
 
-	counts map[int64]uint64 // by the lower edge
-	total  uint64
+	counts   map[int64]uint64 // by the lower edge
+	total    uint64
+	extremes map[int64]uint64 // how often counts and total include the lowest and the highest int64
 }
 
 // Add counts a number.
@@ -27,6 +28,12 @@ func (h *Histogram) Add(number int64) {
 	from, _ := h.part(number)
 	h.counts[from]++
 	h.total++
+	if number == math.MinInt64 || number == math.MaxInt64 {
+		if h.extremes == nil {
+			h.extremes = map[int64]uint64{}
+		}
+		h.extremes[number]++
+	}
 }
 
 // part returns the edges of the bin that contains number. The upper edge is exclusive, except for
@@ -59,10 +66,20 @@ func above(from, by int64) int64 {
 	return from + by
 }
 
-// part is a published bin.
+// part is a bin with its count.
 type part struct {
 	from, until int64
 	count       uint64
+}
+
+// cells returns the non-empty bins before any merging, in ascending order.
+func (h *Histogram) cells() []part {
+	list := make([]part, 0, len(h.counts))
+	for _, from := range slices.Sorted(maps.Keys(h.counts)) {
+		_, until := h.part(from)
+		list = append(list, part{from, until, h.counts[from]})
+	}
+	return list
 }
 
 // parts returns contiguous bins. A bin with 1 to SmallCell-1 values is merged with the next one or, if it is the
@@ -72,9 +89,7 @@ func (h *Histogram) parts() []part {
 		return nil
 	}
 	var list []part
-	for _, from := range slices.Sorted(maps.Keys(h.counts)) {
-		_, until := h.part(from)
-		one := part{from, until, h.counts[from]}
+	for _, one := range h.cells() {
 		last := len(list) - 1
 		switch {
 		case last >= 0 && list[last].count < SmallCell:
@@ -92,27 +107,35 @@ func (h *Histogram) parts() []part {
 	return list
 }
 
-// Values returns the publishable form of the histogram, formatted for a field of a module's schema, and its
-// quantiles. The quantiles are nil if there are too few values.
+// Values returns the histogram as version 1 of the files has it: the quantiles are estimates, and the extremes of int64
+// count as values. The quantiles are nil if there are too few values. New code should call Publish.
 func (h *Histogram) Values(of approval.Field) (*Values, *Quantiles) {
+	parts := h.parts()
+	if len(parts) == 0 {
+		return h.format(parts, of), nil
+	}
+	return h.format(parts, of), new(h.estimates(parts, of))
+}
+
+// format formats the given bins of the histogram for a field of a module's schema.
+func (h *Histogram) format(parts []part, of approval.Field) *Values {
 	v := &Values{Name: of.Name, Unit: of.Unit, Count: h.total, Edges: []string{}, Counts: []uint64{}}
 	if h.Width > 0 {
 		v.Width = approval.ShortDecimal(h.Width, of.Scale)
 	}
-	parts := h.parts()
-	if len(parts) == 0 {
-		return v, nil
+	if len(parts) > 0 {
+		v.Edges = append(v.Edges, approval.ShortDecimal(parts[0].from, of.Scale))
 	}
-	v.Edges = append(v.Edges, approval.ShortDecimal(parts[0].from, of.Scale))
 	for _, p := range parts {
-		v.Edges, v.Counts = append(v.Edges, approval.ShortDecimal(p.until, of.Scale)), append(v.Counts, p.count)
+		v.Edges = append(v.Edges, approval.ShortDecimal(p.until, of.Scale))
+		v.Counts = append(v.Counts, p.count)
 	}
-	quantile := func(percent uint64) string { return approval.ShortDecimal(h.quantile(parts, percent), of.Scale) }
-	return v, &Quantiles{quantile(5), quantile(25), quantile(50), quantile(75), quantile(95)}
+	return v
 }
 
 // AddPublished adds only the publishable form of another histogram with the same bins. The count of a merged bin is
-// spread evenly over its range.
+// spread evenly over its range, so the result is an estimate, as in version 1 of a summary. New code should call
+// PublishAll.
 func (h *Histogram) AddPublished(of *Histogram) {
 	if h.counts == nil {
 		h.counts = map[int64]uint64{}
@@ -131,18 +154,30 @@ func (h *Histogram) AddPublished(of *Histogram) {
 	}
 }
 
-// quantile estimates a percentile to a tenth of the bin width, assuming that values are uniform within each bin.
-func (h *Histogram) quantile(parts []part, percent uint64) int64 {
-	below := h.total/100*percent + h.total%100*percent/100
-	for _, p := range parts {
-		if below >= p.count {
-			below -= p.count
-			continue
-		}
+// locate returns the bin that contains a quantile, and the number of the bin's values that precede the quantile.
+func (h *Histogram) locate(parts []part, percent uint64) (_ part, below uint64) {
+	below = h.total/100*percent + h.total%100*percent/100
+	at := 0
+	for below >= parts[at].count { // ends, because below is less than the total
+		below -= parts[at].count
+		at++
+	}
+	return parts[at], below
+}
+
+// estimates estimates the quantiles to a tenth of the bin width, assuming that values are uniform within each bin.
+func (h *Histogram) estimates(parts []part, of approval.Field) Quantiles {
+	return quantilesOf(of, func(percent uint64) int64 {
+		p, below := h.locate(parts, percent)
 		high, low := bits.Mul64(below, uint64(p.until-p.from))
 		into, _ := bits.Div64(high, low, p.count)
 		number := p.from + int64(into)
 		return number - number%max(1, h.Width/10)
-	}
-	return parts[len(parts)-1].until
+	})
+}
+
+// quantilesOf formats the number that a function returns for each published percentage.
+func quantilesOf(of approval.Field, number func(percent uint64) int64) Quantiles {
+	text := func(percent uint64) string { return approval.ShortDecimal(number(percent), of.Scale) }
+	return Quantiles{P05: text(5), P25: text(25), P50: text(50), P75: text(75), P95: text(95)}
 }

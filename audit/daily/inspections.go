@@ -2,8 +2,12 @@ package daily
 
 import "path"
 
-// InspectionsFormat is the format of Inspections.
-const InspectionsFormat = "lacre/daily-inspections/v1"
+// The formats of Inspections, which have the same fields. Version 2 says in each description of a lane that the medians
+// are estimates. A new file has version 2 only if that makes a difference.
+const (
+	InspectionsFormat  = "lacre/daily-inspections/v1"
+	InspectionsFormat2 = "lacre/daily-inspections/v2"
+)
 
 // Inspections lists the reasons to inspect a meter that Outliers does not cover: differences between the lanes of a
 // site, parameter changes and corrections. It is a separate file because the outliers of a closed day never change.

@@ -89,13 +89,14 @@ type estimate struct{ value, variance float64 }
 
 // medianOf returns a row's median speed, or the zero value if the row is not comparable.
 func medianOf(r *Row) estimate {
-	if r.Unit != "km/h" || r.Site == "" || r.Quantiles == nil || r.Measured < minVehicles {
+	q := r.estimates()
+	if r.Unit != "km/h" || r.Site == "" || q == nil || r.Measured < minVehicles {
 		return estimate{}
 	}
-	value := number(r.Quantiles.P50)
+	value := number(q.P50)
 	// In a normal distribution the interquartile range is 1.35 standard deviations, and the standard error of the
 	// median is 1.25 times that of the mean.
-	spread := (number(r.Quantiles.P75) - number(r.Quantiles.P25)) / value * (1.25 / 1.35)
+	spread := (number(q.P75) - number(q.P25)) / value * (1.25 / 1.35)
 	if math.IsNaN(spread) || value <= 0 {
 		return estimate{}
 	}

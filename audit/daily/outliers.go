@@ -217,10 +217,10 @@ func (f *finder) distributions(instrument string) {
 	worst := map[string]found{}
 	for _, q := range quantiles {
 		figure := func(r *Row) float64 {
-			if r.Quantiles == nil {
+			if r.estimates() == nil {
 				return math.NaN()
 			}
-			return number(q.of(r.Quantiles))
+			return number(q.of(r.estimates()))
 		}
 		plain, own := f.of(instrument, figure), f.of(instrument, figure)
 		common := own.without(true)
@@ -235,7 +235,7 @@ func (f *finder) distributions(instrument string) {
 			}
 			now, past, _ := last(plain[r.Meter])
 			// Standard error of one measurement.
-			error1 := q.spread * (number(r.Quantiles.P75) - number(r.Quantiles.P25)) / 1.35 / now
+			error1 := q.spread * (number(r.estimates().P75) - number(r.estimates().P25)) / 1.35 / now
 			odd := deviation(value, before, float64(error1*error1)/float64(r.Measured))
 			if odd <= 1 || odd <= worst[r.Meter].weight {
 				continue

@@ -55,7 +55,7 @@ func (t *traffic) day(number int) (*Summary, []*Meter) {
 			f.Measured++
 			h.Add(int64(kmh * 1000))
 		}
-		f.Values, f.Quantiles = h.Values(speed)
+		f.Values, f.Quantiles, f.QuantileRanges = h.Publish(speed)
 		f.Unit = f.Values.Unit
 		s.Meters, files = append(s.Meters, f.Row), append(files, f)
 	}

@@ -86,8 +86,18 @@ type meterDay struct {
 	alive                   minutes // minutes with a heartbeat or a measurement
 	modules                 map[digest.Digest]*moduleDay
 	computed                map[string]uint64 // by organisation
-	value                   approval.Field    // the quantity in values
-	values                  *daily.Histogram  // nil until the first value
+	histogram
+}
+
+// histogram counts a meter's values of one quantity.
+type histogram struct {
+	value  approval.Field   // the quantity
+	values *daily.Histogram // nil until the first value
+}
+
+// matches reports whether two histograms have the same quantity and bins.
+func (h histogram) matches(other histogram) bool {
+	return h.value == other.value && h.values.Width == other.values.Width
 }
 
 // moduleDay counts the results of one module under one approval.

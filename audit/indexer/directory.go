@@ -111,6 +111,7 @@ func (*OtherFileError) Remedy() string {
 // Write stores a day. If a closed day already exists, Write compares the files
 // instead.
 func (d *Directory) Write(day *Day) error {
+	day = d.inPublishedVersion(day)
 	s := day.Summary
 	if n := d.index.Network; n != "" && n != s.Network {
 		return fmt.Errorf("%s has the days of network %s, but these days belong to network %s: give another "+
@@ -308,13 +309,24 @@ func (d *Directory) different(day string, files map[string][]byte) (names []stri
 
 // Older lists the closed days whose summaries lack objections because an older release wrote them.
 func (d *Directory) Older() (days []string, err error) {
+	return d.daysWhere(func(s *daily.Summary) bool { return s.Objections == nil })
+}
+
+// Estimated lists the closed days whose quantiles and instruments' histograms are estimates, because an older release
+// wrote them.
+func (d *Directory) Estimated() ([]string, error) {
+	return d.daysWhere(func(s *daily.Summary) bool { return s.Format == daily.SummaryFormat })
+}
+
+// daysWhere lists the closed days whose summaries satisfy a condition.
+func (d *Directory) daysWhere(condition func(*daily.Summary) bool) (days []string, err error) {
 	for _, span := range d.index.Spans {
 		for day := span.First; day != "" && day <= span.Last; day = dayAfter(day) {
 			s, err := d.read.Summary(day)
 			if err != nil {
 				return nil, err
 			}
-			if s.Objections == nil {
+			if condition(s) {
 				days = append(days, day)
 			}
 		}
@@ -328,6 +340,7 @@ func (d *Directory) Compare(day *Day) ([]string, error) {
 	if day.Summary.Provisional {
 		return nil, nil
 	}
+	day = d.inPublishedVersion(day)
 	files, _, err := d.files(day)
 	if err != nil {
 		return nil, err

@@ -74,8 +74,8 @@ func (r *run) finish(d *day, provisional bool) (*Day, error) {
 		Checkpoint: daily.Checkpoint{Height: view.Head().Height, Size: view.Head().Size, Root: view.Head().Root.String(),
 			BlockTime: notation.Moment(view.Head().BlockTimeUnixNano)}}
 	s := &daily.Summary{Head: head, Computed: []daily.Computed{}, Meters: []daily.Row{}}
-	s.Format, head.Format = daily.SummaryFormat, daily.MeterFormat
-	out := &Day{Origin: view.Config().Origin(), Summary: s}
+	s.Format, head.Format = daily.SummaryFormat2, daily.MeterFormat2
+	out := &Day{Origin: view.Config().Origin(), Summary: s, histograms: map[string]histogram{}}
 	s.Totals.AfterClose = d.afterClose
 
 	computed, groups := map[string]uint64{}, map[string]*group{}
@@ -99,11 +99,18 @@ func (r *run) finish(d *day, provisional bool) (*Day, error) {
 		if groups[f.Instrument] == nil {
 			groups[f.Instrument] = &group{Instrument: daily.Instrument{Name: f.Instrument, Refusals: []daily.Refusal{}}}
 		}
-		groups[f.Instrument].add(f, d.meters[id])
+		groups[f.Instrument].add(f)
+		if f.Values != nil {
+			out.histograms[id] = d.meters[id].histogram
+		}
 	}
 	s.Computed, s.Instruments = sorted(computed), []daily.Instrument{}
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
-		s.Instruments = append(s.Instruments, groups[name].made())
+		one := groups[name].made()
+		if value, list := out.histogramsOf(name); len(list) > 0 {
+			one.Values, one.Quantiles, one.QuantileRanges = daily.PublishAll(value, list)
+		}
+		s.Instruments = append(s.Instruments, one)
 	}
 	var err error
 	if out.Assessments, out.released, err = r.assess(d, head); err != nil {
@@ -116,26 +123,33 @@ func (r *run) finish(d *day, provisional bool) (*Day, error) {
 	return out, err
 }
 
-// group aggregates the meters of an instrument.
-type group struct {
-	daily.Instrument
-	value  approval.Field
-	values *daily.Histogram
+// histogramsOf returns the quantity of an instrument's first meter with values, and the histograms that match that
+// meter's.
+func (d *Day) histogramsOf(name string) (approval.Field, []*daily.Histogram) {
+	var first histogram
+	var list []*daily.Histogram
+	for _, m := range d.Meters {
+		h, found := d.histograms[m.Meter]
+		if !found || m.Instrument != name {
+			continue
+		}
+		if len(list) == 0 {
+			first = h
+		}
+		if h.matches(first) {
+			list = append(list, h.values)
+		}
+	}
+	return first.value, list
 }
 
-func (g *group) add(f *daily.Meter, counted *meterDay) {
+// group adds up the totals and refusals of an instrument's meters.
+type group struct{ daily.Instrument }
+
+func (g *group) add(f *daily.Meter) {
 	g.Totals.Add(f.Row)
 	for _, r := range f.Refusals {
 		g.Refusals = withRefusal(g.Refusals, r)
-	}
-	if f.Values == nil {
-		return
-	}
-	if g.values == nil {
-		g.value, g.values = counted.value, &daily.Histogram{Width: counted.values.Width}
-	}
-	if g.value == counted.value && g.values.Width == counted.values.Width {
-		g.values.AddPublished(counted.values)
 	}
 }
 
@@ -151,9 +165,6 @@ func withRefusal(list []daily.Refusal, r daily.Refusal) []daily.Refusal {
 
 func (g *group) made() daily.Instrument {
 	slices.SortStableFunc(g.Refusals, func(a, b daily.Refusal) int { return cmp.Compare(a.Code, b.Code) })
-	if g.values != nil {
-		g.Values, g.Quantiles = g.values.Values(g.value)
-	}
 	return g.Instrument
 }
 
@@ -227,7 +238,7 @@ func (r *run) meter(view *follower.Snapshot, d *day, id string, head daily.Head)
 		f.Site = ""
 	case counted.values == nil, concerned && head.Provisional: // successive versions would reveal a single vehicle
 	default:
-		f.Values, f.Quantiles = counted.values.Values(counted.value)
+		f.Values, f.Quantiles, f.QuantileRanges = counted.values.Publish(counted.value)
 		f.Unit = f.Values.Unit
 	}
 	return f, nil

@@ -33,7 +33,7 @@ type inspectionInput struct {
 func (r *run) inspect(view *follower.Snapshot, d *day, s *daily.Summary) (*inspectionInput, error) {
 	in, end := &inspectionInput{lanes: map[string]uint32{}}, d.end(view, s.Provisional)
 	for i := range s.Meters {
-		if row := &s.Meters[i]; row.Site != "" && row.Quantiles != nil {
+		if row := &s.Meters[i]; row.Site != "" && row.Measured >= daily.SmallCell {
 			p, err := parametersOf(view, row.Meter, end)
 			if err != nil {
 				return nil, err
@@ -176,6 +176,9 @@ func (d *Directory) inspections(day *Day) (*daily.Inspections, error) {
 	file := &daily.Inspections{Head: day.Summary.Head, Compared: []daily.DaySpan{},
 		Flags: append(daily.CompareLanes(day.Summary, before, day.inspection.lanes), day.inspection.statements...)}
 	file.Format = daily.InspectionsFormat
+	if day.isExact() && markEstimates(file.Flags) {
+		file.Format = daily.InspectionsFormat2
+	}
 	for _, b := range before {
 		file.Compared = withDay(file.Compared, b.Day)
 	}

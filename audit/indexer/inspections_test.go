@@ -59,6 +59,7 @@ func TestInspectionsFlagLanesParametersAndCorrections(t *testing.T) {
 	// The texts are compared exactly, because published files must remain reproducible.
 	for day, want := range map[string]string{
 		"2026-01-01": "lane_level m-3 (km 41): The median is 30.4 % higher than in the other lanes of the site. " +
+			"The figures are estimated from histograms. " +
 			"A bus lane, a turning lane, a ramp or the opposite direction can differ this much.",
 		"2026-01-02": "correction m-1 (km 41): Record 436 corrects the statement in record 13. " +
 			"A notified body found and fixed a clerical error.",

@@ -93,8 +93,15 @@ func TestDaySaysWhatSpeaksAgainstIt(t *testing.T) {
 func TestOlderSummariesStay(t *testing.T) {
 	c, _ := objected(t)
 	dir := t.TempDir()
-	if err := write(t, dir, c, Options{}); err != nil {
+	written, err := OpenDirectory(dir, true)
+	if err != nil {
 		t.Fatal(err)
+	}
+	defer written.Close()
+	for _, day := range read(t, c, Options{}) {
+		if err := written.Write(day.inVersion1()); err != nil {
+			t.Fatal(err)
+		}
 	}
 	name := filepath.Join(dir, "days", "2026-01-02", "summary.json")
 	s, err := daily.Open(os.DirFS(dir)).Summary("2026-01-02")

@@ -11,10 +11,84 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 )
 
-// This file has the differences between today's files and those of releases up to 0.4.0, which stay valid.
+// This file has the differences between today's files and those of earlier releases, which stay valid.
 
-// outliers returns a day's outliers and their format. The format is version 2 only if that makes a difference, and the
-// day is not already published in version 1.
+// isExact reports whether the day's summary and meter files have version 2.
+func (d *Day) isExact() bool { return d.Summary.Format == daily.SummaryFormat2 }
+
+// inPublishedVersion returns a day in version 1 if the directory has it as a closed day of that version. Otherwise it
+// returns the day unchanged.
+func (d *Directory) inPublishedVersion(day *Day) *Day {
+	if day.Summary.Provisional || !day.isExact() {
+		return day
+	}
+	// A file that cannot be read is either about to be written, or reported as different.
+	var published daily.Head
+	if summary, err := d.read.Summary(day.Summary.Day); err == nil {
+		published = summary.Head
+	} else if len(day.Meters) > 0 {
+		if meter, err := d.read.Meter(day.Summary.Day, day.Meters[0].Meter); err == nil {
+			published = meter.Head
+		}
+	}
+	isVersion1 := published.Format == daily.SummaryFormat || published.Format == daily.MeterFormat
+	if isVersion1 && !published.Provisional {
+		return day.inVersion1()
+	}
+	return day
+}
+
+// inVersion1 returns a copy of the day as releases up to 0.6.0 wrote it, with estimates.
+func (d *Day) inVersion1() *Day {
+	old := *d
+	old.Summary = new(*d.Summary)
+	old.Summary.Format = daily.SummaryFormat
+
+	old.Meters = make([]*daily.Meter, len(d.Meters))
+	old.Summary.Meters = make([]daily.Row, len(d.Meters))
+	for i, exact := range d.Meters {
+		m := new(*exact)
+		m.Format = daily.MeterFormat
+		m.QuantileRanges = nil
+		if h, found := d.histograms[m.Meter]; found {
+			m.Values, m.Quantiles = h.values.Values(h.value)
+		}
+		old.Meters[i] = m
+		old.Summary.Meters[i] = m.Row
+	}
+
+	old.Summary.Instruments = slices.Clone(d.Summary.Instruments)
+	for i := range old.Summary.Instruments {
+		one := &old.Summary.Instruments[i]
+		value, list := d.histogramsOf(one.Name)
+		if len(list) == 0 {
+			continue
+		}
+		all := &daily.Histogram{Width: list[0].Width}
+		for _, h := range list {
+			all.AddPublished(h)
+		}
+		one.Values, one.Quantiles = all.Values(value)
+		one.QuantileRanges = nil
+	}
+	return &old
+}
+
+// markEstimates adds a note to each description whose figures come from estimated quantiles. It reports whether it
+// added any.
+func markEstimates(list []daily.Outlier) (marked bool) {
+	estimated := []daily.Kind{daily.Distribution, daily.LaneChange, daily.LaneLevel, daily.LaneOrder}
+	for i, o := range list {
+		if slices.Contains(estimated, o.Kind) {
+			list[i].What += ". The figures are estimated from histograms"
+			marked = true
+		}
+	}
+	return marked
+}
+
+// outliers returns a day's outliers and their format. The format is a later version only if that makes a
+// difference, and the day is not already published in an earlier one.
 func (d *Directory) outliers(day *Day, before []*daily.Summary) (_ []daily.Outlier, format string) {
 	s := day.Summary
 	first := daily.Find(s, day.Meters, before)
@@ -27,12 +101,15 @@ func (d *Directory) outliers(day *Day, before []*daily.Summary) (_ []daily.Outli
 			second[i].Innocent = "What is measured there changed."
 		}
 	}
+	if day.isExact() && markEstimates(second) {
+		return second, daily.OutliersFormat3
+	}
 	if reflect.DeepEqual(first, second) {
 		return first, daily.OutliersFormat
 	}
 	// A file that cannot be read is either about to be written, or reported as different.
 	published, err := d.read.Outliers(s.Day)
-	if err == nil && !published.Provisional && published.Format == daily.OutliersFormat {
+	if err == nil && !day.isExact() && !published.Provisional && published.Format == daily.OutliersFormat {
 		return first, daily.OutliersFormat
 	}
 	return second, daily.OutliersFormat2
@@ -45,7 +122,10 @@ func inUnitsOf(day *daily.Summary, before []*daily.Summary) (same []*daily.Summa
 	for _, r := range day.Meters {
 		units[r.Meter] = r.Unit
 	}
-	differs := func(r daily.Row) bool { return r.Quantiles != nil && units[r.Meter] != "" && units[r.Meter] != r.Unit }
+	differs := func(r daily.Row) bool {
+		hasQuantiles := r.Quantiles != nil || r.QuantileRanges != nil
+		return hasQuantiles && units[r.Meter] != "" && units[r.Meter] != r.Unit
+	}
 	for _, b := range before {
 		s := *b
 		if slices.ContainsFunc(s.Meters, differs) {
@@ -54,6 +134,7 @@ func inUnitsOf(day *daily.Summary, before []*daily.Summary) (same []*daily.Summa
 			for i, r := range s.Meters {
 				if differs(r) {
 					s.Meters[i].Quantiles = nil
+					s.Meters[i].QuantileRanges = nil
 				}
 			}
 		}
@@ -74,7 +155,7 @@ func usesBuiltIn(day *Day, meter string) bool {
 }
 
 // isOlder reports whether an older release would have written an existing file's content instead of the newer
-// content. Those releases counted refusals by their codes alone, and the oldest listed no objections.
+// content. Releases up to 0.4.0 counted refusals by their codes alone, and the oldest listed no objections.
 func isOlder(name string, found, newer []byte) bool {
 	matches := func(file any) bool {
 		older, err := daily.Encode(file)
@@ -85,7 +166,7 @@ func isOlder(name string, found, newer []byte) bool {
 		return false
 	case daily.SummaryName:
 		s := new(daily.Summary)
-		if err := json.Unmarshal(newer, s); err != nil {
+		if err := json.Unmarshal(newer, s); err != nil || s.Format == daily.SummaryFormat2 {
 			return false
 		}
 		for i := range s.Instruments {
@@ -98,7 +179,7 @@ func isOlder(name string, found, newer []byte) bool {
 		return matches(s)
 	}
 	m := new(daily.Meter)
-	if err := json.Unmarshal(newer, m); err != nil {
+	if err := json.Unmarshal(newer, m); err != nil || m.Format == daily.MeterFormat2 {
 		return false
 	}
 	m.Refusals = byCode(m.Refusals)

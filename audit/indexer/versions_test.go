@@ -66,7 +66,7 @@ func TestVersionsMayNameACodeDifferently(t *testing.T) {
 	meter := new(daily.Meter)
 	counted.modulesInto(meter)
 	all := new(group)
-	all.add(meter, counted)
+	all.add(meter)
 	want := []daily.Refusal{{Code: 1, Name: "HOT", Count: 2}, {Code: 1, Name: "COLD", Count: 3}}
 	if got := all.made().Refusals; !slices.Equal(got, want) || !slices.Equal(meter.Refusals, want) {
 		t.Fatalf("the instrument has %v and the meter %v, want %v", got, meter.Refusals, want)

@@ -238,6 +238,8 @@ type dailyCheck struct {
 	NotCompared []string `json:"not_compared,omitempty"`
 	// Older lists the days that an earlier release wrote, whose files do not list objections to measurements.
 	Older []string `json:"older,omitempty"`
+	// Estimated lists the days that an earlier release wrote, whose quantiles and combined histograms are estimates.
+	Estimated []string `json:"estimated,omitempty"`
 	// Unassessed lists the days that have no file of contested and corrected measurements.
 	Unassessed []string `json:"unassessed,omitempty"`
 	// Uninspected lists the days that have no file of flags on lanes, parameter changes and corrections.
@@ -343,6 +345,9 @@ func (c *dailyCheck) noteOlderDays(d *indexer.Directory) (err error) {
 	if c.Older, err = d.Older(); err != nil {
 		return err
 	}
+	if c.Estimated, err = d.Estimated(); err != nil {
+		return err
+	}
 	if c.Unassessed, err = d.Unassessed(); err != nil {
 		return err
 	}
@@ -353,9 +358,15 @@ func (c *dailyCheck) noteOlderDays(d *indexer.Directory) (err error) {
 // notComparedReason says why a day is in dailyCheck.NotCompared.
 const notComparedReason = "published as closed, but this ledger has not closed it or index.json does not list it"
 
-// supplementNotes describes the files that "daily write" can add to the days of an earlier release.
+// supplementNotes describes what "daily write" can add to the days of an earlier release.
 func (c *dailyCheck) supplementNotes() []string {
 	var notes []string
+	if n := len(c.Estimated); n > 0 {
+		notes = append(notes, fmt.Sprintf(
+			`%s only estimates of the quantiles and of the histogram of all meters, starting with %s; `+
+				`"lacre daily write" gives exact figures in a new directory`,
+			plural.Phrase(n, "day has", "days have"), c.Estimated[0]))
+	}
 	if n := len(c.Unassessed); n > 0 {
 		notes = append(notes, fmt.Sprintf(
 			`%s not list contested and corrected measurements; "lacre daily write --from %s" adds that`,

@@ -24,7 +24,7 @@ func (s *Server) routesDaily(mux *http.ServeMux) {
 var dailyPath = regexp.MustCompile(`^(?:[a-z0-9][a-z0-9.-]*/)*[a-z0-9][a-z0-9.-]*\.json$`)
 
 // maxDailyBytes is the size of the largest file that is served, enough for a day of 100,000 meters.
-const maxDailyBytes = 64 << 20
+const maxDailyBytes = 128 << 20
 
 // emptyLists holds the responses for index files that do not exist yet. A page requests these files first, and
 // their absence is not an error.

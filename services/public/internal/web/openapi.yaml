@@ -218,7 +218,9 @@ paths:
       operationId: getTrendDays
       summary: The same as CSV with one row for each meter and day
       description: >-
-        The columns are site, lane, meter, day, provisional, measured, refused, unit, p05, p25, p50, p75 and p95. A
+        The columns are site, lane, meter, day, provisional, measured, refused, unit, p05, p25, p50, p75, p95,
+        estimated, p05_from to p95_from, and p05_until to p95_until. They follow the schemas Quantiles and
+        QuantileRanges. The column estimated is true for a day of version 1, whose percentiles are estimates. A
         site with more than 16 meters is refused with TOO_LARGE.
       parameters:
         - $ref: "#/components/parameters/meter"
@@ -878,7 +880,7 @@ components:
         site: {type: string}
         instrument: {type: string}
         standing: {$ref: "#/components/schemas/Standing"}
-        measured: {type: integer, description: Measurements with a value.}
+        measured: {type: integer, description: Measurements that the module did not refuse.}
         refused: {type: integer}
         late: {type: integer, description: Delivered after the deadline.}
         first_counter: {type: integer}
@@ -888,6 +890,7 @@ components:
         disagreements: {type: integer}
         odd: {type: array, items: {$ref: "#/components/schemas/Dissent"}}
         quantiles: {$ref: "#/components/schemas/Quantiles"}
+        quantile_ranges: {$ref: "#/components/schemas/QuantileRanges"}
         unit: {type: string}
         hidden: {type: boolean, description: The site and the values are private.}
     Sites:
@@ -971,6 +974,7 @@ components:
         measured: {type: integer}
         refused: {type: integer}
         quantiles: {$ref: "#/components/schemas/Quantiles"}
+        quantile_ranges: {$ref: "#/components/schemas/QuantileRanges"}
         unit: {type: string}
         measured_by_hour: {type: array, items: {type: integer}, minItems: 24, maxItems: 24}
         refused_by_hour: {type: array, items: {type: integer}, minItems: 24, maxItems: 24}
@@ -1049,6 +1053,9 @@ components:
         block_time: {type: string, format: date-time}
     Quantiles:
       type: object
+      description: >-
+        The field quantiles has the percentiles, each rounded down to the edge of its bin. It is absent if one of them
+        is in a merged bin. If it comes without quantile_ranges, it is from a file of version 1, and has estimates.
       required: [p05, p25, p50, p75, p95]
       properties:
         p05: {type: string}
@@ -1056,6 +1063,16 @@ components:
         p50: {type: string}
         p75: {type: string}
         p95: {type: string}
+    QuantileRanges:
+      type: object
+      description: >-
+        Each percentile is at least from, and less than until. The estimate assumes that the values are spread evenly
+        over that range.
+      required: [from, until, estimate]
+      properties:
+        from: {$ref: "#/components/schemas/Quantiles"}
+        until: {$ref: "#/components/schemas/Quantiles"}
+        estimate: {$ref: "#/components/schemas/Quantiles"}
     Histogram:
       type: object
       required: [name, unit, count, edges, counts]
@@ -1068,7 +1085,9 @@ components:
         counts:
           type: array
           items: {type: integer}
-          description: "Count i is for the values from edge i up to edge i+1. No count is from 1 to 4."
+          description: >-
+            Count i is for the values from edge i up to edge i+1. No count is from 1 to 4. In a summary of version 1,
+            the counts are estimates.
     Refusal:
       type: object
       required: [code, name, count]
@@ -1156,6 +1175,7 @@ components:
         refusals: {type: array, items: {$ref: "#/components/schemas/Refusal"}}
         values: {$ref: "#/components/schemas/Histogram"}
         quantiles: {$ref: "#/components/schemas/Quantiles"}
+        quantile_ranges: {$ref: "#/components/schemas/QuantileRanges"}
     DailyRow:
       type: object
       required: [meter, standing, measured, refused, late, missing, silent_minutes, disagreements]
@@ -1164,7 +1184,7 @@ components:
         site: {type: string}
         instrument: {type: string}
         standing: {$ref: "#/components/schemas/Standing"}
-        measured: {type: integer, description: Measurements with a value.}
+        measured: {type: integer, description: Measurements that the module did not refuse.}
         refused: {type: integer}
         late: {type: integer, description: Delivered after the deadline.}
         first_counter: {type: integer}
@@ -1174,6 +1194,7 @@ components:
         disagreements: {type: integer}
         odd: {type: array, items: {$ref: "#/components/schemas/Dissent"}}
         quantiles: {$ref: "#/components/schemas/Quantiles"}
+        quantile_ranges: {$ref: "#/components/schemas/QuantileRanges"}
         unit: {type: string}
         hidden: {type: boolean, description: The site and the values are private.}
     DailyObjection:
@@ -1205,7 +1226,7 @@ components:
         site: {type: string}
         instrument: {type: string}
         standing: {$ref: "#/components/schemas/Standing"}
-        measured: {type: integer, description: Measurements with a value.}
+        measured: {type: integer, description: Measurements that the module did not refuse.}
         refused: {type: integer}
         late: {type: integer, description: Delivered after the deadline.}
         first_counter: {type: integer}
@@ -1215,6 +1236,7 @@ components:
         disagreements: {type: integer}
         odd: {type: array, items: {$ref: "#/components/schemas/Dissent"}}
         quantiles: {$ref: "#/components/schemas/Quantiles"}
+        quantile_ranges: {$ref: "#/components/schemas/QuantileRanges"}
         unit: {type: string}
         hidden: {type: boolean, description: The site and the values are private.}
         model: {type: string}
@@ -1362,6 +1384,7 @@ components:
         reasons: {type: array, items: {$ref: "#/components/schemas/Refusal"}}
         differences: {$ref: "#/components/schemas/Histogram"}
         quantiles: {$ref: "#/components/schemas/Quantiles"}
+        quantile_ranges: {$ref: "#/components/schemas/QuantileRanges"}
         cases: {type: array, items: {$ref: "#/components/schemas/CounterproofCase"}}
     CounterproofCase:
       type: object

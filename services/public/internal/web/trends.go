@@ -61,7 +61,9 @@ type trendDay struct {
 	Measured    uint64           `json:"measured"`
 	Refused     uint64           `json:"refused"`
 	Quantiles   *daily.Quantiles `json:"quantiles,omitempty"`
-	Unit        string           `json:"unit,omitempty"`
+	// QuantileRanges is absent in a file of version 1, whose Quantiles are estimates.
+	QuantileRanges *daily.QuantileRanges `json:"quantile_ranges,omitempty"`
+	Unit           string                `json:"unit,omitempty"`
 	// The counts for each hour of the UTC day.
 	MeasuredByHour [24]uint64 `json:"measured_by_hour"`
 	RefusedByHour  [24]uint64 `json:"refused_by_hour"`
@@ -215,8 +217,11 @@ func availableDays(files fs.FS) (*daily.DaySpan, error) {
 
 func newTrendDay(day string, file *daily.Meter, hidden bool) trendDay {
 	d := trendDay{Day: day, Provisional: file.Provisional, Measured: file.Measured, Refused: file.Refused}
-	if !hidden && file.Quantiles != nil { // the meter may have become private after the file was written
-		d.Quantiles, d.Unit = file.Quantiles, file.Unit
+	hasQuantiles := file.Quantiles != nil || file.QuantileRanges != nil
+	if !hidden && hasQuantiles { // the meter may have become private after the file was written
+		d.Quantiles = file.Quantiles
+		d.QuantileRanges = file.QuantileRanges
+		d.Unit = file.Unit
 	}
 	for hour, counts := range file.Hours {
 		d.MeasuredByHour[hour], d.RefusedByHour[hour] = counts.Measured, counts.Refused
@@ -230,11 +235,23 @@ type csvTable struct {
 	rows    func(*trendDay) [][]string
 }
 
-var dayRows = csvTable{[]string{"measured", "refused", "unit", "p05", "p25", "p50", "p75", "p95"},
-	func(d *trendDay) [][]string {
-		q := cmp.Or(d.Quantiles, new(daily.Quantiles))
-		return [][]string{{decimal(d.Measured), decimal(d.Refused), d.Unit, q.P05, q.P25, q.P50, q.P75, q.P95}}
-	}}
+var dayRows = csvTable{
+	heading: []string{"measured", "refused", "unit", "p05", "p25", "p50", "p75", "p95", "estimated",
+		"p05_from", "p25_from", "p50_from", "p75_from", "p95_from",
+		"p05_until", "p25_until", "p50_until", "p75_until", "p95_until"},
+	rows: func(d *trendDay) [][]string {
+		estimated := d.Quantiles != nil && d.QuantileRanges == nil
+		ranges := cmp.Or(d.QuantileRanges, new(daily.QuantileRanges))
+		row := []string{decimal(d.Measured), decimal(d.Refused), d.Unit}
+		row = append(row, quantileCells(cmp.Or(d.Quantiles, new(daily.Quantiles)))...)
+		row = append(row, strconv.FormatBool(estimated))
+		row = append(row, quantileCells(&ranges.From)...)
+		row = append(row, quantileCells(&ranges.Until)...)
+		return [][]string{row}
+	},
+}
+
+func quantileCells(q *daily.Quantiles) []string { return []string{q.P05, q.P25, q.P50, q.P75, q.P95} }
 
 var hourRows = csvTable{[]string{"hour_utc", "measured", "refused"}, func(d *trendDay) (rows [][]string) {
 	for hour, measured := range d.MeasuredByHour {

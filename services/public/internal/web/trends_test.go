@@ -62,6 +62,14 @@ func trendSite(t *testing.T) *bench {
 		if values >= daily.SmallCell {
 			m.Quantiles = &daily.Quantiles{P05: "-1.5", P25: "70", P50: "80", P75: "90", P95: "99"}
 		}
+		if m.Provisional { // the newest day has version 2
+			m.Format = daily.MeterFormat2
+			m.Quantiles = nil
+			m.QuantileRanges = &daily.QuantileRanges{
+				From:  daily.Quantiles{P05: "1", P25: "2", P50: "3", P75: "4", P95: "5"},
+				Until: daily.Quantiles{P05: "11", P25: "12", P50: "13", P75: "14", P95: "15"},
+			}
+		}
 		m.Hours[7] = daily.Hour{Measured: m.Measured, Refused: 1}
 		put(daily.Folder(day, m.Provisional)+"/"+daily.MeterName(meter), m)
 	}
@@ -151,8 +159,36 @@ func TestTrendsRevealNoMoreThanTheDailyFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	if one := private.Meters[0]; private.Site != "" || one.Lane != 0 || len(one.Days) != 3 ||
-		slices.ContainsFunc(one.Days, func(d trendDay) bool { return d.Quantiles != nil }) {
+		slices.ContainsFunc(one.Days, func(d trendDay) bool { return d.Quantiles != nil || d.QuantileRanges != nil }) {
 		t.Errorf("a private meter: %+v", private)
+	}
+}
+
+// The routes copy a meter's quantiles from its files, which package indexer tests against the values.
+func TestRoutesGiveTheQuantilesOfEitherVersion(t *testing.T) {
+	s := trendSite(t)
+	type day struct {
+		Day       string
+		Quantiles *daily.Quantiles
+		Ranges    *daily.QuantileRanges `json:"quantile_ranges"`
+	}
+	type days struct{ Days []day }
+	for route, answer := range map[string]days{
+		"days":   get[days](s, "/api/meters/a/days"),
+		"trends": get[struct{ Meters []days }](s, "/api/trends?meter=a&weeks=5").Meters[0],
+	} {
+		if len(answer.Days) != 4 {
+			t.Errorf("%s: %d days, want 4", route, len(answer.Days))
+		}
+		for _, got := range answer.Days {
+			file, err := daily.Open(s.daily).Meter(got.Day, "a")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if want := (day{got.Day, file.Quantiles, file.QuantileRanges}); !reflect.DeepEqual(got, want) {
+				t.Errorf("%s: got %+v, want %+v", route, got, want)
+			}
+		}
 	}
 }
 
@@ -168,10 +204,15 @@ func TestTrendsAsCSV(t *testing.T) {
 	}
 	const site = `'=1+1;'@x, "São José"`
 	if got, want := read("days"), [][]string{
-		{"site", "lane", "meter", "day", "provisional", "measured", "refused", "unit", "p05", "p25", "p50", "p75", "p95"},
-		{site, "1", "b", "2026-03-02", "false", "1", "1", "", "", "", "", "", ""},
-		{site, "2", "a", "2026-03-02", "false", "70", "1", "km/h", "-1.5", "70", "80", "90", "99"},
-		{site, "2", "a", "2026-03-03", "true", "8", "1", "km/h", "-1.5", "70", "80", "90", "99"},
+		{"site", "lane", "meter", "day", "provisional", "measured", "refused", "unit", "p05", "p25", "p50", "p75", "p95",
+			"estimated", "p05_from", "p25_from", "p50_from", "p75_from", "p95_from",
+			"p05_until", "p25_until", "p50_until", "p75_until", "p95_until"},
+		{site, "1", "b", "2026-03-02", "false", "1", "1", "", "", "", "", "", "",
+			"false", "", "", "", "", "", "", "", "", "", ""},
+		{site, "2", "a", "2026-03-02", "false", "70", "1", "km/h", "-1.5", "70", "80", "90", "99",
+			"true", "", "", "", "", "", "", "", "", "", ""},
+		{site, "2", "a", "2026-03-03", "true", "8", "1", "km/h", "", "", "", "", "",
+			"false", "1", "2", "3", "4", "5", "11", "12", "13", "14", "15"},
 	}; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %q\nwant %q", got, want)
 	}
