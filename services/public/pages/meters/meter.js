@@ -13,8 +13,8 @@ var lacre = lacre || {};
  *   /api/meters/ID gives it; days come later, and are null where the network publishes none
  */
 /**
- * @typedef {{day: string, provisional?: boolean, measured: number, refused: number, late: number, missing: number,
- *   silent_minutes: number, quantiles?: {p05: string, p50: string, p95: string}, unit?: string}} DayFacts
+ * @typedef {WithQuantiles & {day: string, provisional?: boolean, measured: number, refused: number, late: number,
+ *   missing: number, silent_minutes: number}} DayFacts
  */
 
 lacre.meterPage = (() => {
@@ -179,19 +179,22 @@ lacre.meterPage = (() => {
   const refusals = (day) => 100 * day.refused / Math.max(1, day.measured + day.refused);
 
   /**
-   * Charts the daily quantiles of the measured values, which reveal a drifting meter.
+   * Charts the daily quantiles of the measured values, which reveal a drifting meter. It leaves out the days that have
+   * another unit than the newest one.
    * @param {DayFacts[]} days
    */
   const values = (days) => {
-    const known = days.flatMap((day, i) => day.quantiles ? [{ i, unit: day.unit || "", ...day.quantiles }] : []);
+    const all = days.map((day, i) => ({ i, ...day })).filter(lacre.quantiles.has);
+    const unit = all[all.length - 1]?.unit;
+    const known = all.filter((day) => day.unit === unit);
     /** @param {"p05" | "p50" | "p95"} of @param {string} name */
     const line = (of, name) => ({ name, points: known.map((day) => /** @type {[number, number]} */ ([day.i,
-      Number(day[of])])) });
-    return known.length > 1 && lacre.chart.lines({
+      lacre.quantiles.estimate(day, of)])) });
+    return known.length > 1 && [lacre.chart.lines({
       title: t("valuesDaily"), description: t("valuesText", { days: known.length }), height: 220,
       series: [line("p50", t("median")), line("p05", t("low")), line("p95", t("high"))],
-      x: { format: (i) => short(days[i]) }, y: { title: known[0].unit },
-    });
+      x: { format: (i) => short(days[i]) }, y: { title: unit },
+    }), el("p", { class: "quiet" }, lacre.sharedWords("plotted"))];
   };
 
   /** @param {MeterFacts} m */
@@ -232,13 +235,12 @@ lacre.meterPage = (() => {
           { title: t("refused"), number: true, cell: (row) => lacre.number(row.refused), sort: (row) => row.refused },
           { title: t("late"), number: true, cell: (row) => lacre.number(row.late), sort: (row) => row.late },
           { title: t("missing"), number: true, cell: (row) => lacre.number(row.missing), sort: (row) => row.missing },
-          { title: t("median"), number: true, cell: (row) => row.quantiles ? lacre.number(row.quantiles.p50) + " " +
-            row.unit : "–",
-            sort: (row) => Number(row.quantiles?.p50 || 0) },
+          { title: t("median"), number: true, cell: (row) => lacre.quantiles.text(row, "p50"),
+            sort: (row) => lacre.quantiles.estimate(row, "p50") || 0 },
           { title: t("quiet"), number: true, cell: (row) => t("minutes",
             { minutes: lacre.number(row.silent_minutes) }), sort: (row) => row.silent_minutes },
         ],
-      })), el("p", null, el("a", { href: lacre.root + "trends/?" + new URLSearchParams({ meter: m.meter }) },
+      }), lacre.quantiles.note(days)), el("p", null, el("a", { href: lacre.root + "trends/?" + new URLSearchParams({ meter: m.meter }) },
         t("trendsLink"))), el("p", { class: "quiet" }, t("daysWhy")));
   };
 

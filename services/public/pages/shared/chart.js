@@ -74,26 +74,33 @@ lacre.chart = {
 
   /**
    * Draws a bar chart. Labels that do not fit are skipped. In a histogram, each label is placed at the start of its
-   * bar.
-   * @param {Chart & {bars: Bar[], y?: Axis, x?: Axis, histogram?: boolean}} chart
+   * bar, and the bars are as wide as the space between two labels.
+   * @param {Chart & {bars: Bar[], y?: Axis, x?: Axis, histogram?: {end: string}}} chart end labels the last edge
    * @returns {HTMLElement}
    */
   bars(chart) {
     const { svg } = lacre, { width, height, right, top, bottom } = lacre.chart.frame(chart);
     const y = lacre.chart.scale(chart.bars.map((bar) => bar.value), { from: 0, ...chart.y }, height - bottom, top);
     const left = lacre.chart.left(y);
-    const step = (width - left - right) / Math.max(1, chart.bars.length), wide = Math.min(step * 0.84, 72);
-    const longest = Math.max(1, ...chart.bars.map((bar) => bar.label.length));
+    const step = (width - left - right) / Math.max(1, chart.bars.length);
+    const wide = chart.histogram ? Math.max(step * 0.84, step - 3) : Math.min(step * 0.84, 72);
+    const end = chart.histogram?.end || "";
+    const longest = Math.max(1, end.length, ...chart.bars.map((bar) => bar.label.length));
     const every = Math.max(1, Math.ceil((longest * 7 + 8) / step));
+    const endsAt = width - right, labelY = height - bottom + 18;
+    /** @param {number} at */
+    const coversEnd = (at) => Boolean(end) && at + longest * 3.5 + 8 > endsAt - end.length * 7;
     const bars = chart.bars.map((bar, i) => {
       const at = left + i * step, up = lacre.chart.place(y, bar.value);
       return svg("g", { class: "bar " + (bar.state || "") },
         svg("title", null, bar.hint || bar.label + ": " + lacre.chart.text(y, bar.value)),
         svg("rect", { x: at + (step - wide) / 2, width: wide, y: up, height: Math.max(0, height - bottom - up) }),
-        i % every === 0 &&
-          svg("text", { x: chart.histogram ? at : at + step / 2, y: height - bottom + 18, "text-anchor": "middle" },
-            bar.label));
+        i % every === 0 && !coversEnd(at) &&
+          svg("text", { x: chart.histogram ? at : at + step / 2, y: labelY, "text-anchor": "middle" }, bar.label));
     });
+    if (end) {
+      bars.push(svg("g", { class: "grid" }, svg("text", { x: endsAt, y: labelY, "text-anchor": "end" }, end)));
+    }
     const x = { from: 0, to: 0, start: left, end: width - right, axis: chart.x || {} };
     return lacre.chart.figure(chart, width, height, [...lacre.chart.axes(x, y), ...bars], []);
   },

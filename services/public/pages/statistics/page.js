@@ -6,15 +6,14 @@
   const { el, statisticsWords: t } = lacre;
   /** @typedef {{first: string, last: string}} Span */
   /** @typedef {{code: number, name: string, count: number}} Refused */
-  /** @typedef {{p05: string, p25: string, p50: string, p75: string, p95: string}} Quantiles */
+  /** @typedef {{from: string, to: string, count: number}} Bin */
   /** @typedef {{name: string, unit: string, count: number, width?: string, edges: string[],
    *   counts: number[]}} Values */
   /** @typedef {{meters: number, measuring: number, measured: number, refused: number, late: number,
    *   missing: number}} Totals */
-  /** @typedef {{meter: string, site?: string, instrument: string, measured: number, refused: number, missing: number,
-   *   silent_minutes: number, quantiles?: Quantiles, unit?: string, hidden?: boolean}} Row */
-  /** @typedef {{name: string, totals: Totals, refusals: Refused[], values?: Values,
-   *   quantiles?: Quantiles}} Instrument */
+  /** @typedef {WithQuantiles & {meter: string, site?: string, instrument: string, measured: number, refused: number,
+   *   missing: number, silent_minutes: number, hidden?: boolean}} Row */
+  /** @typedef {WithQuantiles & {name: string, totals: Totals, refusals: Refused[], values?: Values}} Instrument */
   /** @typedef {Row & {refusals: Refused[], values?: Values}} Meter */
   /** @typedef {{day: string, provisional?: boolean, checkpoint: {size: number, block_time: string}, totals: Totals,
    *   computed: {organisation: string, measurements: number}[], instruments: Instrument[], meters: Row[],
@@ -241,7 +240,7 @@
     /** @param {"laneLevel" | "laneOrder" | "laneChange"} key */
     const lane = (key) => ({ title: t(key), innocent: t(`${key}Innocent`),
       text: t(`${key}Text`, { ...f, side: t(raw.side === "lower" ? "lower" : "higher") }) +
-        (raw.other_lanes === "1" ? " " + t("twoLanes") : "") });
+        (raw.other_lanes === "1" ? " " + t("twoLanes") : "") + " " + t("figuresEstimated") });
     switch (kind) {
       case "lane_level":
         return lane("laneLevel");
@@ -272,7 +271,7 @@
         return { title: t("pile"), innocent: t(onRoad ? "pileOnRoad" : "pileInnocent"),
           text: t(raw.side === "below" ? "pileBelow" : "pileAbove", f) };
       case "distribution":
-        return { title: t("distribution"), text: t("distributionText", f),
+        return { title: t("distribution"), text: t("distributionText", f) + " " + t("figuresEstimated"),
           innocent: t(onRoad ? "distributionOnRoad" : "distributionInnocent") };
       default:
         return { title: t("refusals"), innocent: t(onRoad ? "refusalsOnRoad" : "refusalsInnocent"),
@@ -327,60 +326,77 @@
   };
 
   /**
-   * Regroups a histogram into at most about forty bars. The count of a merged bin is spread evenly over its range.
+   * Joins narrow bins, so that a histogram with a fixed width has about forty bars at most. It never divides a bin, so
+   * each bar has a published count between two published edges.
    * @param {Values} values
-   * @returns {{from: number, to: number, count: number}[]}
+   * @returns {Bin[]}
    */
   const parts = ({ width, edges, counts }) => {
-    const at = edges.map(Number);
+    const bins = counts.map((count, i) => ({ from: edges[i], to: edges[i + 1], count }));
     if (!width) {
-      return counts.map((count, i) => ({ from: at[i], to: at[i + 1], count }));
+      return bins;
     }
-    const least = Math.max(Number(width), (at[at.length - 1] - at[0]) / 40);
+    const least = Math.max(Number(width), (Number(edges[edges.length - 1]) - Number(edges[0])) / 40);
     const power = 10 ** Math.floor(Math.log10(least));
     const step = power * ([1, 2, 5, 10].find((f) => f * power >= least * 0.999) || 10);
-    const begin = Math.floor(at[0] / step), bars = Array(Math.ceil(at[at.length - 1] / step) - begin).fill(0);
-    counts.forEach((count, i) => bars.forEach((_, bar) => {
-      const overlap = Math.min(at[i + 1], (begin + bar + 1) * step) - Math.max(at[i], (begin + bar) * step);
-      bars[bar] += overlap > 0 ? count * overlap / (at[i + 1] - at[i]) : 0;
-    }));
-    const edge = (/** @type {number} */ bar) => +((begin + bar) * step).toPrecision(9);
-    return bars.map((count, i) => ({ from: edge(i), to: edge(i + 1), count: Math.round(count) }));
+    /** @param {string} edge */
+    const stepOf = (edge) => Math.floor(Number(edge) / step + 1e-6); // 0.3 / 0.1 is less than 3
+
+    /** @type {Bin[]} */
+    const bars = [];
+    for (const bin of bins) {
+      const last = bars[bars.length - 1];
+      const narrow = Number(bin.to) - Number(bin.from) < step;
+      if (last && narrow && stepOf(bin.from) === stepOf(last.from)) {
+        last.to = bin.to;
+        last.count += bin.count;
+      } else {
+        bars.push(bin);
+      }
+    }
+    return bars;
   };
 
   /**
-   * @param {{values?: Values, quantiles?: Quantiles, hidden?: boolean, measured: number}} of
-   * @param {string} [who]
+   * @param {WithQuantiles & {values?: Values, hidden?: boolean, measured: number}} of
+   * @param {string} [who] the meter, unless the values are those of all meters
    */
-  const distribution = ({ values, quantiles, hidden, measured }, who) => {
-    if (!values || !quantiles) {
+  const distribution = (of, who) => {
+    const { values, hidden, measured } = of;
+    if (!values || !lacre.quantiles.has(of)) {
       const later = !values && summary?.provisional;
       return el("p", { class: "quiet" },
         t(measured === 0 ? "valuesNone" : hidden ? "valuesHidden" : later ? "valuesLater" : "valuesFew"));
     }
     const { unit } = values;
     const title = (who ? who + " · " : "") + t("valuesOf", { day: dateText(day), unit });
-    /** @param {string} value with two digits at least: it is read off a histogram */
-    const rough = (value) => lacre.number(value,
-      Math.min(6, Math.max(0, 1 - Math.floor(Math.log10(Math.abs(Number(value)) || 1)))));
-    const text = t("valuesText", { count: lacre.number(values.count), unit, p50: rough(quantiles.p50),
-      p05: rough(quantiles.p05), p95: rough(quantiles.p95) });
+    const percentile = (/** @type {Percentile} */ which) => lacre.quantiles.text({ ...of, unit }, which);
+    const text = t("valuesText", { count: lacre.number(values.count), p50: percentile("p50"), p05: percentile("p05"),
+      p95: percentile("p95") });
+
+    const countsEstimated = !who && lacre.quantiles.estimated(of);
+    const countOf = (/** @type {Bin} */ bin) => (countsEstimated ? "≈\u00a0" : "") + lacre.number(bin.count);
     const all = parts(values);
-    const omitted = measured > values.count &&
-      el("p", { class: "quiet" }, t("valuesOmitted", { count: lacre.number(measured - values.count) }));
-    return [lacre.chart.bars({
-      title, description: text, histogram: true, x: { title: unit }, y: { title: t("count") },
-      bars: all.map(({ from, to, count }) => ({
-        label: lacre.number(from), value: count,
-        hint: lacre.number(from) + "–" + lacre.number(to) + " " + unit + ": " + lacre.number(count),
+    const chart = lacre.chart.bars({
+      title, description: text, x: { title: unit }, y: { title: t(countsEstimated ? "countEstimated" : "count") },
+      histogram: { end: lacre.number(all[all.length - 1].to) },
+      bars: all.map((bin) => ({
+        label: lacre.number(bin.from), value: bin.count,
+        hint: lacre.quantiles.range(bin.from, bin.to) + " " + unit + ": " + countOf(bin),
       })),
-    }), el("p", null, text), omitted, el("details", null, el("summary", null, t("asTable")), lacre.table({
+    });
+    const table = lacre.table({
       caption: title, rows: all, columns: [
         { title: t("from"), cell: (row) => lacre.number(row.from) + " " + unit, number: true },
         { title: t("to"), cell: (row) => lacre.number(row.to) + " " + unit, number: true },
-        { title: t("count"), cell: (row) => lacre.number(row.count), number: true },
+        { title: t("count"), cell: countOf, number: true },
       ],
-    }))];
+    });
+    const omitted = measured > values.count &&
+      el("p", { class: "quiet" }, t("valuesOmitted", { count: lacre.number(measured - values.count) }));
+    return [chart, countsEstimated && el("p", { class: "estimated" }, t("valuesEstimated")), el("p", null, text),
+      lacre.quantiles.note([of]), el("p", { class: "quiet" }, t("valuesBars"), !who && " " + t("valuesBarsAll")),
+      omitted, el("details", null, el("summary", null, t("asTable")), table)];
   };
 
   /** @param {Refused[]} list @param {number} all @param {string} name of the module */
@@ -453,13 +469,12 @@
         { title: t("count"), cell: (row) => lacre.number(row.measured), sort: (row) => row.measured, number: true },
         { title: t("refusedShare"), cell: (row) => percent(row.refused, row.measured + row.refused) + " %",
           sort: refusedShare, number: true },
-        { title: t("median"),
-          cell: (row) => row.quantiles ? lacre.number(row.quantiles.p50, 1) + "\u00a0" + row.unit : "–",
-          sort: (row) => Number(row.quantiles?.p50 || 0), number: true },
+        { title: t("median"), cell: (row) => lacre.quantiles.text(row, "p50"),
+          sort: (row) => lacre.quantiles.estimate(row, "p50") || 0, number: true },
         { title: t("silence"), cell: (row) => lacre.number(row.silent_minutes) + "\u00a0min",
           sort: (row) => row.silent_minutes, number: true },
       ],
-    }), rows.length > shown.length && el("button", {
+    }), lacre.quantiles.note(shown), rows.length > shown.length && el("button", {
       type: "button", class: "button second screen", click: () => { allRows = true; lacre.redraw(); },
     }, t("all", { count: lacre.number(rows.length) })));
   };

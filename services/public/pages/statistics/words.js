@@ -98,13 +98,20 @@ lacre.statisticsWords = lacre.words({
     refusalsOnRoad: "road works, bad weather, or a worn sensor. In those cases the refusals are correct.",
     values: "How the values are distributed",
     valuesOf: "Measured values on {day}, in {unit}",
-    valuesOmitted: "The chart omits {count} {count|value|values}. It cannot include values that are not public, or " +
-      "that another version of the software gave in another unit or resolution.",
+    valuesOmitted: "The chart omits {count} {count|value|values}. It leaves out values that are not public, meters " +
+      "with fewer than five values, values in another unit or resolution, and results that are not valid numbers.",
     valuesFew: "There are too few values to show without revealing an individual one.",
     valuesLater: "The values are shown once the day is final.",
     valuesHidden: "The values may describe a single household, so they are not public.",
-    valuesText: "Half of the {count} values are below {p50} {unit}, and nine in ten are between {p05} and {p95} " +
-      "{unit}.",
+    valuesText: "Median of the {count} values: {p50}. 5th percentile: {p05}. 95th percentile: {p95}.",
+    valuesBars: "Each bar counts the values from its left edge to just below its right edge. Some bars cover a wider " +
+      "range than others, so that no individual value can be read.",
+    valuesBarsAll: "A single meter can have narrower bars.",
+    valuesEstimated: "These bars are estimates, because an older version of the software wrote this day. Their " +
+      "total is right, but a bar can have more or fewer values than were measured in its range. Choose one meter " +
+      "to see exact counts.",
+    countEstimated: "Measurements (estimated)",
+    figuresEstimated: "The figures are estimated from histograms.",
     whole: "Show all meters again",
     from: "From",
     to: "To",
@@ -281,13 +288,21 @@ lacre.statisticsWords = lacre.words({
     refusalsOnRoad: "obras, mau tempo, ou um sensor gasto. Nesse caso, as recusas estão certas.",
     values: "Como os valores se distribuem",
     valuesOf: "Valores medidos em {day}, em {unit}",
-    valuesOmitted: "O gráfico omite {count} {count|valor|valores}. Ele não inclui valores que não são públicos, nem " +
-      "os que outra versão do software deu em outra unidade ou resolução.",
+    valuesOmitted: "O gráfico omite {count} {count|valor|valores}. Ficam de fora os valores que não são públicos, " +
+      "os medidores com menos de cinco valores, os valores em outra unidade ou resolução e os resultados que não " +
+      "são números válidos.",
     valuesFew: "Há poucos valores: mostrá-los poderia revelar uma medição individual.",
     valuesLater: "Os valores aparecem quando o dia for fechado.",
     valuesHidden: "Os valores podem se referir a uma única residência, por isso não são públicos.",
-    valuesText: "Metade dos {count} valores está abaixo de {p50} {unit}; " +
-      "nove em cada dez vão de {p05} a {p95} {unit}.",
+    valuesText: "Mediana dos {count} valores: {p50}. Percentil 5: {p05}. Percentil 95: {p95}.",
+    valuesBars: "Cada barra conta os valores desde o limite da esquerda até logo abaixo do limite da direita. " +
+      "Algumas barras cobrem um intervalo maior que as outras, para não revelar medições individuais.",
+    valuesBarsAll: "O gráfico de um só medidor pode ter barras mais estreitas.",
+    valuesEstimated: "Estas barras são estimativas, porque este dia foi gerado por uma versão anterior do " +
+      "software. O total está certo, mas uma barra pode ter mais ou menos valores do que os medidos naquele " +
+      "intervalo. Escolha um medidor para ver as contagens exatas.",
+    countEstimated: "Medições (estimativa)",
+    figuresEstimated: "Os números são estimados a partir de histogramas.",
     whole: "Mostrar de novo todos os medidores",
     from: "De",
     to: "Até",

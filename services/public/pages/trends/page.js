@@ -3,8 +3,8 @@
 
 (() => {
   const { el, trendsWords: t } = lacre;
-  /** @typedef {{day: string, provisional?: boolean, measured: number, refused: number, unit?: string,
-   *   quantiles?: {p05: string, p50: string, p95: string}, measured_by_hour: number[]}} Day */
+  /** @typedef {WithQuantiles & {day: string, provisional?: boolean, measured: number, refused: number,
+   *   measured_by_hour: number[]}} Day */
   /** @typedef {{meter: string, lane?: number, hidden?: boolean, days: Day[]}} Meter */
   /** @typedef {{site?: string, from: string, until: string, available?: {first: string, last: string},
    *   meters: Meter[], omitted: number}} Trends */
@@ -74,12 +74,13 @@
 
   /** @param {Trends} of */
   const values = (of) => {
-    const units = new Set(of.meters.flatMap((m) => m.days.flatMap((d) => d.quantiles ? [d.unit || ""] : [])));
+    const { quantiles } = lacre;
+    const units = new Set(of.meters.flatMap((m) => m.days.filter(quantiles.has).map((d) => d.unit || "")));
     const drawn = [...units].flatMap((unit) => {
       /** @param {Meter} m @param {"p05" | "p50" | "p95"} quantile @param {string} name @returns {Series} */
       const line = (m, quantile, name) => ({ name, points: byDay(of, m).map((d, i) =>
-        [i, d?.quantiles && (d.unit || "") === unit ? Number(d.quantiles[quantile]) : NaN]) });
-      const meters = of.meters.filter((m) => m.days.some((d) => d.quantiles && (d.unit || "") === unit));
+        [i, d && (d.unit || "") === unit ? quantiles.estimate(d, quantile) : NaN]) });
+      const meters = of.meters.filter((m) => m.days.some((d) => quantiles.has(d) && (d.unit || "") === unit));
       const [first] = meters, one = of.meters.length === 1;
       const series = one ? [line(first, "p50", t("median")), line(first, "p05", t("p05")),
         line(first, "p95", t("p95"))] : meters.map((m) => line(m, "p50", nameOf(m)));
@@ -89,10 +90,10 @@
     const rows = of.meters.flatMap((m) => m.days.map((d) => ({ m, ...d })))
       .sort((a, b) => lacre.compare(b.day, a.day));
     /** @param {"p05" | "p50" | "p95"} quantile @param {string} title @returns {Column<typeof rows[0]>} */
-    const column = (quantile, title) => ({ title, number: true, sort: (row) => Number(row.quantiles?.[quantile] || 0),
-      cell: (row) => row.quantiles ?
-        lacre.number(row.quantiles[quantile]) + "\u00a0" + lacre.plain(row.unit || "") : "–" });
+    const column = (quantile, title) => ({ title, number: true, sort: (row) => quantiles.estimate(row, quantile) || 0,
+      cell: (row) => quantiles.text(row, quantile) });
     return el("section", { class: "card", id: "values" }, el("h2", null, t("values")), drawn,
+      drawn.length > 0 && el("p", { class: "quiet" }, lacre.sharedWords("plotted")),
       el("p", { class: "quiet" }, t(of.meters.every((m) => m.hidden) ? "hidden" : "gaps"), " ",
         of.meters.filter((m) => m.lane).length > 1 && units.has("km/h") && t("lanesDiffer")),
       el("details", null, el("summary", null, t("asTable")), lacre.table({ caption: t("values"), rows, columns: [
@@ -103,7 +104,7 @@
         { title: t("measured"), number: true, sort: (row) => row.measured, cell: (row) => lacre.number(row.measured) },
         { title: t("refused"), number: true, sort: (row) => row.refused, cell: (row) => lacre.number(row.refused) },
         column("p05", t("p05")), column("p50", t("median")), column("p95", t("p95")),
-      ] })), download("days", of));
+      ] }), quantiles.note(rows)), download("days", of));
   };
 
   /** @param {Trends} of */
