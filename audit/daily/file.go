@@ -12,8 +12,8 @@ const (
 	OutliersFormat2 = "lacre/daily-outliers/v2"
 	// OutliersFormat3 is like OutliersFormat2, and says in each description of a quantile that it is an estimate.
 	OutliersFormat3 = "lacre/daily-outliers/v3"
-	// In SummaryFormat2 and MeterFormat2, all counts and quantiles are exact, and the extremes of int64 are not values.
-	// In version 1, the quantiles and an instrument's histogram are estimates.
+	// In SummaryFormat2 and MeterFormat2, all counts and quantiles are exact, and an invalid result is a refusal
+	// (approval.Schema.Judge). In version 1, the quantiles and an instrument's histogram are estimates.
 	SummaryFormat2 = "lacre/daily-summary/v2"
 	MeterFormat2   = "lacre/daily-meter/v2"
 )
@@ -116,8 +116,8 @@ type Row struct {
 	Instrument string `json:"instrument,omitempty"` // name of the module in its approval, such as "speed"
 	Standing   string `json:"standing"`             // as of the checkpoint, such as "in service"
 
-	Measured uint64 `json:"measured"` // measurements that the module did not refuse
-	Refused  uint64 `json:"refused"`  // measurements for which the module gave no value
+	Measured uint64 `json:"measured"` // measurements with a value
+	Refused  uint64 `json:"refused"`  // measurements for which the module gave no value, or an invalid result
 	Late     uint64 `json:"late"`     // beyond the lateness bound: not a legal result, and in neither count above
 
 	FirstCounter uint64 `json:"first_counter,omitempty"` // lowest counter of the day; 0 if there was no measurement
@@ -240,11 +240,12 @@ type Quantiles struct {
 	P95 string `json:"p95"`
 }
 
-// QuantileRanges holds the edges of the published bin that contains each percentile.
+// QuantileRanges holds the range that contains each percentile, as far as the published bins determine it.
 type QuantileRanges struct {
 	From  Quantiles `json:"from"`
 	Until Quantiles `json:"until"` // exclusive
-	// Estimate assumes that the values are spread evenly over the bin. The true percentile can be anywhere in the bin.
+	// Estimate assumes that the values are spread evenly over the bin. The true percentile can be anywhere in
+	// the range.
 	Estimate Quantiles `json:"estimate"`
 }
 

@@ -72,7 +72,7 @@ type part struct {
 	count       uint64
 }
 
-// cells returns the non-empty bins before any merging, in ascending order.
+// cells returns the non-empty bins before any merging, in ascending order. Such a bin is called a cell.
 func (h *Histogram) cells() []part {
 	list := make([]part, 0, len(h.counts))
 	for _, from := range slices.Sorted(maps.Keys(h.counts)) {
@@ -114,7 +114,8 @@ func (h *Histogram) Values(of approval.Field) (*Values, *Quantiles) {
 	if len(parts) == 0 {
 		return h.format(parts, of), nil
 	}
-	return h.format(parts, of), new(h.estimates(parts, of))
+	quantiles := quantilesOf(of, func(percent uint64) int64 { return h.estimate(parts, percent) })
+	return h.format(parts, of), &quantiles
 }
 
 // format formats the given bins of the histogram for a field of a module's schema.
@@ -165,15 +166,13 @@ func (h *Histogram) locate(parts []part, percent uint64) (_ part, below uint64) 
 	return parts[at], below
 }
 
-// estimates estimates the quantiles to a tenth of the bin width, assuming that values are uniform within each bin.
-func (h *Histogram) estimates(parts []part, of approval.Field) Quantiles {
-	return quantilesOf(of, func(percent uint64) int64 {
-		p, below := h.locate(parts, percent)
-		high, low := bits.Mul64(below, uint64(p.until-p.from))
-		into, _ := bits.Div64(high, low, p.count)
-		number := p.from + int64(into)
-		return number - number%max(1, h.Width/10)
-	})
+// estimate estimates a percentile to a tenth of the bin width, assuming that values are uniform within each bin.
+func (h *Histogram) estimate(parts []part, percent uint64) int64 {
+	p, below := h.locate(parts, percent)
+	high, low := bits.Mul64(below, uint64(p.until-p.from))
+	into, _ := bits.Div64(high, low, p.count)
+	number := p.from + int64(into)
+	return number - number%max(1, h.Width/10)
 }
 
 // quantilesOf formats the number that a function returns for each published percentage.

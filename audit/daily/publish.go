@@ -11,10 +11,11 @@ import (
 
 // Publish returns the publishable form of the histogram, formatted for a field of a module's schema. It leaves out the
 // lowest and the highest int64, which are not values. The quantiles and their ranges are nil if there are too few
-// values. The quantiles are also nil if one of them is in a merged bin.
+// values. The quantiles are also nil if one of the ranges is wider than an unmerged bin.
 func (h *Histogram) Publish(of approval.Field) (*Values, *Quantiles, *QuantileRanges) {
 	values := h.withoutExtremes()
-	return values.publish(values.parts(), of)
+	parts := values.parts()
+	return values.publish(parts, parts, of)
 }
 
 // PublishAll is like Histogram.Publish for the values of several meters, whose histograms have the same Width and are
@@ -24,6 +25,7 @@ func (h *Histogram) Publish(of approval.Field) (*Values, *Quantiles, *QuantileRa
 // of 1 to SmallCell-1 values. One meter with a few scattered values can therefore make the bins wide.
 func PublishAll(of approval.Field, meters []*Histogram) (*Values, *Quantiles, *QuantileRanges) {
 	all := &Histogram{counts: map[int64]uint64{}}
+	var bins []part
 	var merged mergedBins
 	for _, meter := range meters {
 		values := meter.withoutExtremes()
@@ -35,9 +37,10 @@ func PublishAll(of approval.Field, meters []*Histogram) (*Values, *Quantiles, *Q
 			all.counts[from] += count
 		}
 		all.total += values.total
+		bins = append(bins, values.parts()...)
 		merged = append(merged, values.mergedBins()...)
 	}
-	return all.publish(all.partsAround(merged), of)
+	return all.publish(all.partsAround(merged), bins, of)
 }
 
 // withoutExtremes returns the histogram without the lowest and the highest int64. The caller must not modify it.
@@ -57,27 +60,35 @@ func (h *Histogram) withoutExtremes() *Histogram {
 	return values
 }
 
-// publish formats the given bins of the histogram, and finds the quantiles in them.
-func (h *Histogram) publish(parts []part, of approval.Field) (*Values, *Quantiles, *QuantileRanges) {
+// publish formats the given bins of the histogram, and finds the quantiles in them. It also takes the meters' published
+// bins of the same values, which may overlap and can narrow the range of a quantile.
+func (h *Histogram) publish(parts, meterBins []part, of approval.Field) (*Values, *Quantiles, *QuantileRanges) {
 	values := h.format(parts, of)
 	if len(parts) == 0 {
 		return values, nil, nil
 	}
 
-	binOf := func(percent uint64) part {
-		p, _ := h.locate(parts, percent)
-		return p
+	byFrom := slices.SortedFunc(slices.Values(meterBins), func(a, b part) int { return cmp.Compare(a.from, b.from) })
+	byUntil := slices.SortedFunc(slices.Values(meterBins), func(a, b part) int { return cmp.Compare(a.until, b.until) })
+	from := func(percent uint64) int64 {
+		own, _ := h.locate(parts, percent)
+		ifAllLow, _ := h.locate(byFrom, percent)
+		return max(own.from, ifAllLow.from)
 	}
-	ranges := &QuantileRanges{
-		From:     quantilesOf(of, func(percent uint64) int64 { return binOf(percent).from }),
-		Until:    quantilesOf(of, func(percent uint64) int64 { return binOf(percent).until }),
-		Estimate: h.estimates(parts, of),
+	until := func(percent uint64) int64 {
+		own, _ := h.locate(parts, percent)
+		ifAllHigh, _ := h.locate(byUntil, percent)
+		return min(own.until, ifAllHigh.until)
 	}
-	endsIfUnmerged := quantilesOf(of, func(percent uint64) int64 {
-		_, until := h.part(binOf(percent).from)
-		return until
+	estimate := func(percent uint64) int64 { return min(max(h.estimate(parts, percent), from(percent)), until(percent)) }
+	ranges := &QuantileRanges{From: quantilesOf(of, from), Until: quantilesOf(of, until),
+		Estimate: quantilesOf(of, estimate)}
+
+	cellEnds := quantilesOf(of, func(percent uint64) int64 {
+		_, end := h.part(from(percent))
+		return end
 	})
-	if ranges.Until != endsIfUnmerged {
+	if ranges.Until != cellEnds {
 		return values, nil, ranges
 	}
 	return values, new(ranges.From), ranges

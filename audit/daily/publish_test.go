@@ -124,6 +124,16 @@ func TestQuantilesArePublishedOnlyIfKnown(t *testing.T) {
 	}
 }
 
+func TestAQuietMeterDoesNotWidenTheQuantilesOfAll(t *testing.T) {
+	busy := histogram(1000, repeated(60_000, 200)...)
+	quiet := histogram(1000, 30_000, 50_000, 80_000, 110_000, 140_000)
+	values, quantiles, _ := PublishAll(speed, []*Histogram{busy, quiet})
+	want := &Quantiles{"60", "60", "60", "60", "60"}
+	if !slices.Equal(values.Counts, []uint64{205}) || !reflect.DeepEqual(quantiles, want) {
+		t.Errorf("the counts %v and the quantiles %v, want one bin and %v", values.Counts, quantiles, want)
+	}
+}
+
 // Many meters conceal each other's values, so their instrument keeps narrow bins although some meters are nearly idle.
 func TestACityKeepsNarrowBins(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))

@@ -117,7 +117,11 @@ func (r *run) fetchTested(ctx context.Context, b *block) error {
 				if err != nil {
 					return err
 				}
-				counted.single(objections.KindOf(m), receipt.CaseOf(m, index, r.known.Values(m.Approval)))
+				// Published files use the period of the result as it was certified, even if that result is invalid.
+				fields := r.known.Values(m.Approval)
+				c := receipt.CaseOf(m, index, fields)
+				c.Period, _ = receipt.PeriodOf(fields, m.Result, c.Captured)
+				counted.single(objections.KindOf(m), c)
 			}
 		}
 	}

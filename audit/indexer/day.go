@@ -87,6 +87,7 @@ type meterDay struct {
 	modules                 map[digest.Digest]*moduleDay
 	computed                map[string]uint64 // by organisation
 	histogram
+	version1 version1Counts
 }
 
 // histogram counts a meter's values of one quantity.
@@ -95,8 +96,20 @@ type histogram struct {
 	values *daily.Histogram // nil until the first value
 }
 
+// add counts a value. If the meter's module changes to a different quantity during the day, only values of the
+// first quantity are counted.
+func (h *histogram) add(value int64, by *module) {
+	if h.values == nil {
+		h.value = by.value
+		h.values = &daily.Histogram{Width: by.width}
+	}
+	if h.value == by.value {
+		h.values.Add(value)
+	}
+}
+
 // matches reports whether two histograms have the same quantity and bins.
-func (h histogram) matches(other histogram) bool {
+func (h *histogram) matches(other histogram) bool {
 	return h.value == other.value && h.values.Width == other.values.Width
 }
 
@@ -126,29 +139,20 @@ func (m *meterDay) take(one *measurement, by *module, organisations []string) {
 		m.computed[o]++
 	}
 	hour := &m.hours[at/int64(time.Hour)]
+	code := by.schema.Judge(abi.Output{Code: one.Code, Values: one.values}).Code
 	switch {
 	case one.Late:
 		m.late++
-	case one.Code != abi.CodeValid:
+	case code != abi.CodeValid:
 		m.refused++
 		hour.Refused++
-		ran.refusals[one.Code]++
+		ran.refusals[code]++
 	default:
 		m.measured++
 		hour.Measured++
 		m.add(one.value, by)
 	}
-}
-
-// add counts a value. If the meter's module changes to a different quantity during the day, only values of the
-// first quantity are counted.
-func (m *meterDay) add(value int64, by *module) {
-	if m.values == nil {
-		m.value, m.values = by.value, &daily.Histogram{Width: by.width}
-	}
-	if m.value == by.value {
-		m.values.Add(value)
-	}
+	m.version1.take(one, by, code)
 }
 
 // minutes is a bit set of the minutes of a day.

@@ -69,6 +69,15 @@ func TestDirectoryWithDaysOfBothVersions(t *testing.T) {
 		t.Error("writing again changed the files")
 	}
 
+	// Version 2 is compared byte by byte too, so a change to what makes a result invalid needs another version.
+	pinned, err := os.ReadFile("testdata/summary-v2.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := after[filepath.FromSlash("/days/2026-01-09/summary.json")]; got != string(pinned) {
+		t.Errorf("the summary of version 2 is\n%s\nwant\n%s", got, pinned)
+	}
+
 	d, err := OpenDirectory(dir, false)
 	if err != nil {
 		t.Fatal(err)
@@ -78,11 +87,10 @@ func TestDirectoryWithDaysOfBothVersions(t *testing.T) {
 	}
 	for name, want := range map[string]string{
 		"days/2026-01-08/summary.json":    daily.SummaryFormat,
-		"days/2026-01-09/summary.json":    daily.SummaryFormat2,
 		"days/2026-01-09/meters/m-4.json": daily.MeterFormat2,
 		"inspections/2026-01-09.json":     daily.InspectionsFormat2,
 	} {
-		if content := after[string(filepath.Separator)+filepath.FromSlash(name)]; !strings.Contains(content, want) {
+		if content := after[filepath.FromSlash("/"+name)]; !strings.Contains(content, want) {
 			t.Errorf("%s has %.60q, want the format %s", name, content, want)
 		}
 	}

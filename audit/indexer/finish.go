@@ -73,12 +73,12 @@ func (r *run) finish(d *day, provisional bool) (*Day, error) {
 	head := daily.Head{Network: r.network.String(), Day: dayText(d.number), Provisional: provisional,
 		Checkpoint: daily.Checkpoint{Height: view.Head().Height, Size: view.Head().Size, Root: view.Head().Root.String(),
 			BlockTime: notation.Moment(view.Head().BlockTimeUnixNano)}}
-	s := &daily.Summary{Head: head, Computed: []daily.Computed{}, Meters: []daily.Row{}}
+	s := &daily.Summary{Head: head}
 	s.Format, head.Format = daily.SummaryFormat2, daily.MeterFormat2
-	out := &Day{Origin: view.Config().Origin(), Summary: s, histograms: map[string]histogram{}}
+	out := &Day{Origin: view.Config().Origin(), Summary: s, version1: map[string]version1Counts{}}
 	s.Totals.AfterClose = d.afterClose
 
-	computed, groups := map[string]uint64{}, map[string]*group{}
+	computed := map[string]uint64{}
 	against := r.objector(view, d.number*dayNano, d.end(view, provisional)+1)
 	for _, id := range view.IDs(state.PrefixMeter) {
 		f, err := r.meter(view, d, id, head)
@@ -91,27 +91,24 @@ func (r *run) finish(d *day, provisional bool) (*Day, error) {
 		if f == nil {
 			continue
 		}
-		out.Meters, s.Meters = append(out.Meters, f), append(s.Meters, f.Row)
-		s.Totals.Add(f.Row)
+		out.Meters = append(out.Meters, f)
 		for _, c := range f.Computed {
 			computed[c.Organisation] += c.Measurements
 		}
-		if groups[f.Instrument] == nil {
-			groups[f.Instrument] = &group{Instrument: daily.Instrument{Name: f.Instrument, Refusals: []daily.Refusal{}}}
-		}
-		groups[f.Instrument].add(f)
-		if f.Values != nil {
-			out.histograms[id] = d.meters[id].histogram
+		if counted := d.meters[id]; counted != nil {
+			out.version1[id] = counted.version1
 		}
 	}
-	s.Computed, s.Instruments = sorted(computed), []daily.Instrument{}
-	for _, name := range slices.Sorted(maps.Keys(groups)) {
-		one := groups[name].made()
-		if value, list := out.histogramsOf(name); len(list) > 0 {
+	s.Computed = sorted(computed)
+	out.summarise()
+	for i := range s.Instruments {
+		one := &s.Instruments[i]
+		value, list := out.histogramsOf(one.Name, func(id string) histogram { return d.meters[id].histogram })
+		if len(list) > 0 {
 			one.Values, one.Quantiles, one.QuantileRanges = daily.PublishAll(value, list)
 		}
-		s.Instruments = append(s.Instruments, one)
 	}
+
 	var err error
 	if out.Assessments, out.released, err = r.assess(d, head); err != nil {
 		return nil, err
@@ -123,16 +120,38 @@ func (r *run) finish(d *day, provisional bool) (*Day, error) {
 	return out, err
 }
 
-// histogramsOf returns the quantity of an instrument's first meter with values, and the histograms that match that
-// meter's.
-func (d *Day) histogramsOf(name string) (approval.Field, []*daily.Histogram) {
+// summarise fills in the summary's rows, totals and instruments from the meters' files, except for the instruments'
+// values.
+func (d *Day) summarise() {
+	s := d.Summary
+	s.Totals = daily.Totals{AfterClose: s.Totals.AfterClose}
+	s.Meters = []daily.Row{}
+	groups := map[string]*group{}
+	for _, f := range d.Meters {
+		s.Meters = append(s.Meters, f.Row)
+		s.Totals.Add(f.Row)
+		if groups[f.Instrument] == nil {
+			groups[f.Instrument] = &group{daily.Instrument{Name: f.Instrument, Refusals: []daily.Refusal{}}}
+		}
+		groups[f.Instrument].add(f)
+	}
+
+	s.Instruments = []daily.Instrument{}
+	for _, name := range slices.Sorted(maps.Keys(groups)) {
+		s.Instruments = append(s.Instruments, groups[name].made())
+	}
+}
+
+// histogramsOf returns the quantity of an instrument's first meter with published values, and the histograms that
+// match that meter's. It calls histogramOf with the id of each such meter.
+func (d *Day) histogramsOf(name string, histogramOf func(string) histogram) (approval.Field, []*daily.Histogram) {
 	var first histogram
 	var list []*daily.Histogram
 	for _, m := range d.Meters {
-		h, found := d.histograms[m.Meter]
-		if !found || m.Instrument != name {
+		if m.Values == nil || m.Instrument != name {
 			continue
 		}
+		h := histogramOf(m.Meter)
 		if len(list) == 0 {
 			first = h
 		}

@@ -71,7 +71,7 @@ type Day struct {
 	Assessments *daily.Assessments
 	released    *daily.Assessments // as an earlier release wrote them
 	inspection  *inspectionInput
-	histograms  map[string]histogram // by meter, if its file has values
+	version1    map[string]version1Counts // by meter
 }
 
 // Read calls the callback with each requested day once it is closed, in order, and then with the provisional days. It

@@ -33,7 +33,7 @@ type inspectionInput struct {
 func (r *run) inspect(view *follower.Snapshot, d *day, s *daily.Summary) (*inspectionInput, error) {
 	in, end := &inspectionInput{lanes: map[string]uint32{}}, d.end(view, s.Provisional)
 	for i := range s.Meters {
-		if row := &s.Meters[i]; row.Site != "" && row.Measured >= daily.SmallCell {
+		if row := &s.Meters[i]; row.Site != "" && row.Measured+row.Refused > 0 {
 			p, err := parametersOf(view, row.Meter, end)
 			if err != nil {
 				return nil, err

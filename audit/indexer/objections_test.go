@@ -98,7 +98,7 @@ func TestOlderSummariesStay(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer written.Close()
-	for _, day := range read(t, c, Options{}) {
+	for _, day := range read(t, c, Options{Until: date("2026-01-03")}) {
 		if err := written.Write(day.inVersion1()); err != nil {
 			t.Fatal(err)
 		}
@@ -123,7 +123,7 @@ func TestOlderSummariesStay(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, day := range read(t, c, Options{}) {
+		for _, day := range read(t, c, Options{Until: date("2026-01-03")}) {
 			names, err := d.Compare(day)
 			if err != nil {
 				t.Fatal(err)

@@ -166,7 +166,7 @@ func (t truth) roundedDown(value int64) int64 {
 func (t truth) checkTotals(f totals) {
 	refused := 0
 	for _, r := range t.results {
-		if r.refused {
+		if !r.isValue() {
 			refused++
 		}
 	}

@@ -5,9 +5,12 @@ import (
 	"encoding/json"
 	"reflect"
 	"slices"
+	"time"
 
+	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/audit/daily"
+	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 )
 
@@ -38,29 +41,60 @@ func (d *Directory) inPublishedVersion(day *Day) *Day {
 	return day
 }
 
-// inVersion1 returns a copy of the day as releases up to 0.6.0 wrote it, with estimates.
+// version1Counts holds what version 1 counted differently in a meter's day: it took an invalid result for a value.
+type version1Counts struct {
+	histogram
+	invalid [24]uint64 // by hour
+}
+
+// take counts a measurement, given the code of its judged result.
+func (c *version1Counts) take(one *measurement, by *module, judged uint32) {
+	if one.Late || one.Code != abi.CodeValid {
+		return
+	}
+	c.add(one.value, by)
+	if judged != abi.CodeValid {
+		c.invalid[one.captured%dayNano/int64(time.Hour)]++
+	}
+}
+
+// file returns a copy of a meter's file of a closed day, in version 1.
+func (c *version1Counts) file(exact *daily.Meter) *daily.Meter {
+	m := new(*exact)
+	m.Format = daily.MeterFormat
+	for hour, invalid := range c.invalid {
+		m.Measured += invalid
+		m.Refused -= invalid
+		m.Hours[hour].Measured += invalid
+		m.Hours[hour].Refused -= invalid
+	}
+	m.Refusals = slices.DeleteFunc(slices.Clone(m.Refusals), func(r daily.Refusal) bool {
+		return r.Code == approval.CodeInvalidResult
+	})
+
+	m.QuantileRanges = nil
+	if c.values != nil && !m.Hidden {
+		m.Values, m.Quantiles = c.values.Values(c.value)
+		m.Unit = m.Values.Unit
+	}
+	return m
+}
+
+// inVersion1 returns a copy of a closed day as releases up to 0.6.0 wrote it, with estimates.
 func (d *Day) inVersion1() *Day {
-	old := *d
+	old := new(*d)
 	old.Summary = new(*d.Summary)
 	old.Summary.Format = daily.SummaryFormat
-
 	old.Meters = make([]*daily.Meter, len(d.Meters))
-	old.Summary.Meters = make([]daily.Row, len(d.Meters))
 	for i, exact := range d.Meters {
-		m := new(*exact)
-		m.Format = daily.MeterFormat
-		m.QuantileRanges = nil
-		if h, found := d.histograms[m.Meter]; found {
-			m.Values, m.Quantiles = h.values.Values(h.value)
-		}
-		old.Meters[i] = m
-		old.Summary.Meters[i] = m.Row
+		counts := d.version1[exact.Meter]
+		old.Meters[i] = counts.file(exact)
 	}
 
-	old.Summary.Instruments = slices.Clone(d.Summary.Instruments)
+	old.summarise()
 	for i := range old.Summary.Instruments {
 		one := &old.Summary.Instruments[i]
-		value, list := d.histogramsOf(one.Name)
+		value, list := old.histogramsOf(one.Name, func(id string) histogram { return d.version1[id].histogram })
 		if len(list) == 0 {
 			continue
 		}
@@ -69,9 +103,8 @@ func (d *Day) inVersion1() *Day {
 			all.AddPublished(h)
 		}
 		one.Values, one.Quantiles = all.Values(value)
-		one.QuantileRanges = nil
 	}
-	return &old
+	return old
 }
 
 // markEstimates adds a note to each description whose figures come from estimated quantiles. It reports whether it

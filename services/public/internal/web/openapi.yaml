@@ -880,7 +880,7 @@ components:
         site: {type: string}
         instrument: {type: string}
         standing: {$ref: "#/components/schemas/Standing"}
-        measured: {type: integer, description: Measurements that the module did not refuse.}
+        measured: {type: integer, description: Measurements with a value.}
         refused: {type: integer}
         late: {type: integer, description: Delivered after the deadline.}
         first_counter: {type: integer}
@@ -1184,7 +1184,7 @@ components:
         site: {type: string}
         instrument: {type: string}
         standing: {$ref: "#/components/schemas/Standing"}
-        measured: {type: integer, description: Measurements that the module did not refuse.}
+        measured: {type: integer, description: Measurements with a value.}
         refused: {type: integer}
         late: {type: integer, description: Delivered after the deadline.}
         first_counter: {type: integer}
@@ -1226,7 +1226,7 @@ components:
         site: {type: string}
         instrument: {type: string}
         standing: {$ref: "#/components/schemas/Standing"}
-        measured: {type: integer, description: Measurements that the module did not refuse.}
+        measured: {type: integer, description: Measurements with a value.}
         refused: {type: integer}
         late: {type: integer, description: Delivered after the deadline.}
         first_counter: {type: integer}

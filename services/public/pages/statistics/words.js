@@ -99,7 +99,8 @@ lacre.statisticsWords = lacre.words({
     values: "How the values are distributed",
     valuesOf: "Measured values on {day}, in {unit}",
     valuesOmitted: "The chart omits {count} {count|value|values}. It leaves out values that are not public, meters " +
-      "with fewer than five values, values in another unit or resolution, and results that are not valid numbers.",
+      "with fewer than five values, and values that another version of the software gave in another unit or " +
+      "resolution.",
     valuesFew: "There are too few values to show without revealing an individual one.",
     valuesLater: "The values are shown once the day is final.",
     valuesHidden: "The values may describe a single household, so they are not public.",
@@ -289,8 +290,8 @@ lacre.statisticsWords = lacre.words({
     values: "Como os valores se distribuem",
     valuesOf: "Valores medidos em {day}, em {unit}",
     valuesOmitted: "O gráfico omite {count} {count|valor|valores}. Ficam de fora os valores que não são públicos, " +
-      "os medidores com menos de cinco valores, os valores em outra unidade ou resolução e os resultados que não " +
-      "são números válidos.",
+      "os medidores com menos de cinco valores e os valores que outra versão do software deu em outra unidade ou " +
+      "resolução.",
     valuesFew: "Há poucos valores: mostrá-los poderia revelar uma medição individual.",
     valuesLater: "Os valores aparecem quando o dia for fechado.",
     valuesHidden: "Os valores podem se referir a uma única residência, por isso não são públicos.",
