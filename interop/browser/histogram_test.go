@@ -145,8 +145,8 @@ var (
 	rangeText = regexp.MustCompile(`(\S+) to (\S+) km/h`)
 )
 
-// shown returns the text of each element that matches a selector. A bar separates the cells of a row.
-func shown(page *browser.Page, selector string) []string {
+// textsOf returns the text of each element that matches a selector. A bar separates the cells of a row.
+func textsOf(page *browser.Page, selector string) []string {
 	return browser.Value[[]string](page, fmt.Sprintf(`[...document.querySelectorAll(%q)].map((e) =>
 		[...(e.cells || [e])].map((cell) => cell.textContent).join("|").replaceAll("\u00a0", " "))`, selector))
 }
@@ -205,11 +205,11 @@ func TestPagesShowTheFiguresOfTheValues(t *testing.T) {
 	for i := 1; i < len(list); i++ {
 		for _, filter := range []string{"", "&site=meter-01"} {
 			visit("statistics/?lang=en&day="+marchDay(i)+filter, "#values .chart")
-			checkBins(t, list[i], shown(page, "#values .bar title"), barText)
-			checkBins(t, list[i], shown(page, "#values details tbody tr"), rowText)
-			checkPercentiles(t, list[i], shown(page, "#values .chart + p")[0], 50, 5, 95)
-			checkPercentiles(t, list[i], shown(page, "tr:has(a[href*=meters])")[0], 50)
-			if notes := shown(page, ".estimated"); len(notes) > 0 {
+			checkBins(t, list[i], textsOf(page, "#values .bar title"), barText)
+			checkBins(t, list[i], textsOf(page, "#values details tbody tr"), rowText)
+			checkPercentiles(t, list[i], textsOf(page, "#values .chart + p")[0], 50, 5, 95)
+			checkPercentiles(t, list[i], textsOf(page, "tr:has(a[href*=meters])")[0], 50)
+			if notes := textsOf(page, ".estimated"); len(notes) > 0 {
 				t.Errorf("%s has exact figures, but the page says %q", marchDay(i), notes)
 			}
 		}
@@ -218,7 +218,7 @@ func TestPagesShowTheFiguresOfTheValues(t *testing.T) {
 
 	for path, percentages := range map[string][]int{"trends/?meter=": {5, 50, 95}, "meters/?id=": {50}} {
 		visit(path+"meter-01&lang=en", "details:has(.estimated)")
-		rows := shown(page, "details:has(.estimated) tbody tr")
+		rows := textsOf(page, "details:has(.estimated) tbody tr")
 		slices.Reverse(rows)
 		if len(rows) != len(list) || strings.Count(rows[0], "≈") != len(percentages) {
 			t.Fatalf("%s has the rows %q, want %d, with estimates on the first day", path, rows, len(list))

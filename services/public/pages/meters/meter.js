@@ -240,7 +240,8 @@ lacre.meterPage = (() => {
           { title: t("quiet"), number: true, cell: (row) => t("minutes",
             { minutes: lacre.number(row.silent_minutes) }), sort: (row) => row.silent_minutes },
         ],
-      }), lacre.quantiles.note(days)), el("p", null, el("a", { href: lacre.root + "trends/?" + new URLSearchParams({ meter: m.meter }) },
+      }), lacre.quantiles.note(days)),
+      el("p", null, el("a", { href: lacre.root + "trends/?" + new URLSearchParams({ meter: m.meter }) },
         t("trendsLink"))), el("p", { class: "quiet" }, t("daysWhy")));
   };
 
