@@ -128,7 +128,7 @@ func anySeries(t *testing.T) []series {
 	random := rand.New(rand.NewPCG(testseed.New(t), 0))
 	for _, centre := range []int64{80_000, 0, -80_000, math.MaxInt64 - 1e6, math.MinInt64 + 1e6} {
 		for _, count := range []int{12, 2000} {
-			s := series{width: []int64{100, 1000}[random.IntN(2)], decimals: 3 * random.IntN(4)}
+			s := series{width: []int64{100, 1000}[random.IntN(2)], decimals: []int{3, 9, 0}[(len(list)-1)%3]}
 			for range count {
 				s.values = append(s.values, centre+int64(15_000*random.NormFloat64()))
 			}

@@ -86,10 +86,11 @@ lacre.chart = {
     const wide = chart.histogram ? Math.max(step * 0.84, step - 3) : Math.min(step * 0.84, 72);
     const end = chart.histogram?.end || "";
     const longest = Math.max(1, end.length, ...chart.bars.map((bar) => bar.label.length));
-    const every = Math.max(1, Math.ceil((longest * 7 + 8) / step));
+    const letter = chart.histogram ? 8 : 7; // digits are wider than the average letter
+    const every = Math.max(1, Math.ceil((longest * letter + 8) / step));
     const endsAt = width - right, labelY = height - bottom + 18;
     /** @param {number} at */
-    const coversEnd = (at) => Boolean(end) && at + longest * 3.5 + 8 > endsAt - end.length * 7;
+    const coversEnd = (at) => Boolean(end) && at + longest * letter / 2 + 8 > endsAt - end.length * letter;
     const bars = chart.bars.map((bar, i) => {
       const at = left + i * step, up = lacre.chart.place(y, bar.value);
       return svg("g", { class: "bar " + (bar.state || "") },

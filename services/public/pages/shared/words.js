@@ -75,7 +75,7 @@ lacre.sharedWords = lacre.words({
     notFound: "Nothing with that name was found in the ledger.",
     notAllowed: "This is not public. The network's rules restrict it to the parties concerned.",
     busy: "The server is busy. Try again in a few seconds.",
-    range: "{from}\u00a0to\u00a0{until}",
+    range: "{from} to\u00a0{until}",
     estimated: "≈ marks an estimate by an older version of the software. It can be far from the true figure, " +
       "especially on a day with few measurements.",
     plotted: "The points are estimates. The table gives what is known about each one.",
@@ -110,7 +110,7 @@ lacre.sharedWords = lacre.words({
     notFound: "Não há nada com esse nome no livro de registros.",
     notAllowed: "Esta informação não é pública. As regras da rede a restringem às partes interessadas.",
     busy: "O servidor está ocupado. Tente de novo em alguns segundos.",
-    range: "{from}\u00a0a\u00a0{until}",
+    range: "{from} a\u00a0{until}",
     estimated: "≈ indica uma estimativa feita por uma versão anterior do software. Ela pode estar longe do valor " +
       "real, principalmente em dias com poucas medições.",
     plotted: "Os pontos são estimativas. A tabela mostra o que se sabe sobre cada um.",
