@@ -1,4 +1,4 @@
-package receipt_test
+package objections_test
 
 import (
 	"crypto"
