@@ -23,7 +23,7 @@ export CGO_ENABLED := 0
 export GOFLAGS := $(strip -gcflags=all=-dwarf=false $(GOFLAGS) -trimpath)
 
 # Tests and drills use only the networks that they create.
-unexport LACRE_NETWORK LACRE_TRUST
+unexport LACRE_NETWORK LACRE_TRUST LACRE_STRICT
 
 VERSION ?= $(shell tools/release.sh version)
 IMAGE_TAG = $(subst +,-,$(VERSION))

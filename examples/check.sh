@@ -67,6 +67,18 @@ PYTHONPATH=stubs /usr/bin/python3 "$src/examples/meter-py/main.py" .lacre/dev/me
 grep -q 'numbers such as 0.25,0.5$' said.py
 grep -q 'numbers, such as 0.25,0.5$' said.c
 
+# With --strict, the exit code distinguishes "recorded, but unusable" from "nothing was signed".
+sends() { # sends CODE RECORDING
+  local code=0
+  PYTHONPATH=stubs /usr/bin/python3 "$src/examples/meter-py/main.py" --strict .lacre/dev/meters/py-meter \
+    .lacre/dev/trust "$gateway" .lacre/dev/ca/operator.crt "$2" || code=$?
+  [ "$code" -eq "$1" ] || { echo "$2: exit code $code, want $1" >&2; exit 1; }
+}
+sed -E 's/-?[0-9]+[.][0-9]+/0/g' "$src/meter/testdata/example.csv" >flat.csv
+sends 0 "$src/meter/testdata/example.csv"
+sends 1 flat.csv
+sends 3 commas.csv
+
 # Blank memory signs nothing, and an old copy continues after the meter's own signature. The relay needs no signing key.
 mkdir site
 cp .lacre/dev/meters/c-meter/{meter.json,tls.pem} site

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/measurements"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -72,7 +73,7 @@ func printFirst(ctx context.Context, network *devnet.Network, replica string) er
 			return err
 		}
 		first = cmp.Or(first, row.Counter)
-		if !row.Refused { // the module may refuse any vehicle, which then has no value
+		if row.Assessment.Use != receipt.NoValue { // a refused or too uncertain measurement has no value to use
 			fmt.Printf("%s, from counter %d: %s %s\n", row.Meter, first, row.Measured[0].Name, row.Assessment.Outcome)
 			return nil
 		}

@@ -32,6 +32,8 @@ type File struct {
 	// Usable lists the rows that show a usable value; see Reader.Recheck. OpenMany leaves it
 	// nil.
 	Usable []Place
+	// Unusable counts the rows that show no value to use, except refusals and canaries.
+	Unusable uint64
 
 	file   *os.File
 	buffer *bufio.Writer
@@ -64,6 +66,8 @@ type Place struct {
 	// invalid is set if one of the row's values may make the result invalid. Earlier releases showed such a row as
 	// usable.
 	invalid bool
+	// valueless is set for a refusal or a canary, of which no value is expected.
+	valueless bool
 }
 
 // mayBeInvalid reports whether a decimal value may be an extreme of int64 or a negative uncertainty. The name may be
@@ -175,6 +179,9 @@ func (f *File) read(parse func([]byte) (*Place, error), begins string, take func
 			if err := take(*place); err != nil {
 				return 0, &OtherFileError{f.file.Name(), fmt.Sprintf("line %d %v", n, err)}
 			}
+			if !place.Usable && !place.valueless {
+				f.Unusable++
+			}
 		}
 		whole += int64(len(line))
 	}
@@ -216,8 +223,10 @@ func (c *CSV) again(line []byte) (*Place, error) {
 	counter, badCounter := strconv.ParseUint(cells[1], 10, 64)
 	record, badRecord := strconv.ParseUint(cell("record"), 10, 64)
 	usable := cells[4] == "VALID" && cells[5] != "late" && (cell("against") == "" || cell("against") == standingUnknown)
+	valueless := cells[4] != "VALID"
 	if c.assessed != nil {
 		usable = cells[end+slices.Index(assessed, "use")] != string(receipt.NoValue)
+		valueless = valueless || cells[end+slices.Index(assessed, "assessment")] == string(receipt.OutcomeCanary)
 	}
 	var uncertainty string
 	if i := slices.Index(c.header, uncertaintyColumn(cell("considered_of"))); i >= 0 {
@@ -232,6 +241,7 @@ func (c *CSV) again(line []byte) (*Place, error) {
 		Meter: strings.Clone(cells[0]), Counter: counter, CapturedAt: strings.Clone(cells[2]), Record: record,
 		Usable: usable, uncertain: mayExceed(uncertainty, cell("permissible_error")),
 		unconsidered: cell("considered") == "", lacksUncertainty: uncertainty == "", invalid: invalid,
+		valueless: valueless,
 	}, errors.Join(badCounter, badRecord)
 }
 
@@ -248,15 +258,17 @@ func againJSON(line []byte) (*Place, error) {
 		Against       []string
 		Measured      []struct{ Name, Text string }
 		Considered    struct{ Considered, ExpandedUncertainty, PermissibleError string }
-		Assessment    *struct{ Use receipt.ValueKind } // earlier releases wrote none
+		Assessment    *receipt.Assessment // earlier releases wrote none
 	}
 	if err := json.Unmarshal(line, &row); err != nil {
 		return nil, err
 	}
 	place := row.Place
 	place.Usable = !row.Refused && !row.Late && len(row.Against) == 0
+	place.valueless = row.Refused
 	if row.Assessment != nil {
 		place.Usable = row.Assessment.Use != receipt.NoValue
+		place.valueless = row.Refused || row.Assessment.Outcome == receipt.OutcomeCanary
 	}
 	place.uncertain = mayExceed(row.Considered.ExpandedUncertainty, row.Considered.PermissibleError)
 	place.unconsidered = row.Considered.Considered == ""

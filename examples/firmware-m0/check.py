@@ -314,7 +314,7 @@ def main() -> None:
     if not (programs / "lacre").exists():
         sys.exit(f'check.py: {programs} has no lacre: run "make build"')
     os.environ["PATH"] = f"{programs}:{os.environ['PATH']}"
-    for name in ("LACRE_NETWORK", "LACRE_TRUST"):  # never act on the user's own network
+    for name in ("LACRE_NETWORK", "LACRE_TRUST", "LACRE_STRICT"):  # never act on the user's own network
         os.environ.pop(name, None)
     if os.environ.get("BEARSSL"):
         os.environ["BEARSSL"] = os.path.abspath(os.environ["BEARSSL"])

@@ -70,6 +70,7 @@ func run(args []string) (err error) {
 	if err != nil {
 		return err // the sample stays in the outbox: the next run sends it
 	}
+	// A refusal by the module is certified too. Its receipt has no value, but the capture must not be sent again.
 	fmt.Printf("sample %d is certified: %s\n", receipt.Counter, receipt.Path)
 	return nil
 }

@@ -1,9 +1,13 @@
 #!/usr/bin/python3
 """A meter in Python: signs a recording, sends it to a gateway by gRPC, and verifies the receipt.
 
-usage: main.py [--wide] METER-DIRECTORY TRUST GATEWAY CA [RECORDING.csv]
+usage: main.py [--strict] [--wide] METER-DIRECTORY TRUST GATEWAY CA [RECORDING.csv]
 
 Without a recording it only sends heartbeats. With --wide, the recording has counts of up to 32 bits.
+
+With --strict, or LACRE_STRICT=1, the exit code tells a script whether it may repeat the command: 0 recorded; 1 recorded,
+but refused by the module or late; 3 nothing was signed; 5 a sample is signed, but not known to be recorded. After 5, run
+it without the recording, which sends what waits. Only "lacre receipt verify" or verify.py decides if a value may be used.
 
 METER-DIRECTORY is what `lacre meter keygen` and `lacre meter register` made, with tls.crt, a certificate of its tls.pem.
 TRUST is the network's trust bundle, GATEWAY host:port, and CA the certificate that the gateway's own must be of.
@@ -19,6 +23,8 @@ import json
 import os
 import sys
 import time
+import traceback
+from dataclasses import dataclass
 from pathlib import Path
 from typing import List, Optional, Set
 
@@ -38,6 +44,19 @@ import wire
 
 NOT_SYNCHRONISED, RICE = 3, 2  # docs/formats.md, "Messages"
 ANSWER_WITHIN = 30  # seconds
+LATE = 2  # a measurement's disposition
+UNUSABLE, FAILED, UNDELIVERED, USAGE = 1, 3, 5, 64  # exit codes under --strict
+
+
+class Failure(Exception):
+    """Ends a run with a message for the user."""
+
+
+@dataclass
+class Progress:
+    """How far a run got, which decides its exit code under --strict."""
+    undelivered: bool = False  # a signed sample has no receipt yet
+    unusable: bool = False  # a sample was recorded without a value, or late
 
 
 def connect(gateway: str, ca: Path, directory: Path) -> Connection:
@@ -51,7 +70,7 @@ def open_meter(directory: Path) -> meter.Meter:
     registered = json.loads((directory / "meter.json").read_text())
     key = load_pem_private_key((directory / "key.pem").read_bytes(), None)
     if not isinstance(key, Ed25519PrivateKey):
-        sys.exit("%s is not an Ed25519 key: make one with \"lacre meter keygen\"" % (directory / "key.pem"))
+        raise Failure("%s is not an Ed25519 key: make one with \"lacre meter keygen\"" % (directory / "key.pem"))
     outbox = directory / "outbox-py"
     outbox.mkdir(exist_ok=True)
     return meter.Meter(bytes.fromhex(registered["network_id"]), registered["meter_id"], registered["channels"],
@@ -79,7 +98,8 @@ def place(gateway: IngestServiceStub, meter_id: str) -> GetHeadResponse:
         time.sleep(1)
 
 
-def submit(gateway: IngestServiceStub, waiting: Path, trust: tlog.TrustBundle, said: Set[str]) -> Optional[float]:
+def submit(gateway: IngestServiceStub, waiting: Path, trust: tlog.TrustBundle, said: Set[str],
+           progress: Progress) -> Optional[float]:
     """Sends a sample once. Returns None if its receipt verifies, and otherwise the gateway's retry hint in seconds."""
     sample = json.loads(waiting.read_text())
     request = SubmitRequest(header=bytes.fromhex(sample["header"]), signature=bytes.fromhex(sample["signature"]),
@@ -87,7 +107,7 @@ def submit(gateway: IngestServiceStub, waiting: Path, trust: tlog.TrustBundle, s
     answer = gateway.Submit(request, timeout=ANSWER_WITHIN)
     if answer.refusal.permanent:
         waiting.rename(waiting.with_suffix(".refused"))  # kept: a refusal proves nothing
-        sys.exit("refused: %s: %s" % (answer.refusal.reason, answer.refusal.detail))
+        raise Failure("refused: %s: %s" % (answer.refusal.reason, answer.refusal.detail))
     if not answer.HasField("receipt"):
         refusal = answer.refusal  # transient; without a reason the answer is pending
         report_retry(refusal.reason, "not accepted yet: %s: %s" % (refusal.reason, refusal.detail), said)
@@ -96,11 +116,14 @@ def submit(gateway: IngestServiceStub, waiting: Path, trust: tlog.TrustBundle, s
     judged = verify.Verifier(answer.receipt.receipt, trust)
     report = judged.run()
     if report["verdict"] != verify.VERIFIED or judged.measurement["header"] != request.header:
-        sys.exit("the gateway gave no receipt of this sample: " + report["conclusion"])
+        raise Failure("the gateway gave no receipt of this sample: " + report["conclusion"])
     receipt = waiting.with_suffix(".receipt")
     receipt.write_bytes(answer.receipt.receipt)
     waiting.unlink()
     print("sample %d is certified: %s" % (judged.header["counter"], receipt))
+    if judged.claim["code"] != 0 or judged.measurement["disposition"] == LATE:
+        progress.unusable = True
+        print("sample %d has no value to use; do not send it again" % judged.header["counter"], file=sys.stderr)
     return None
 
 
@@ -116,27 +139,28 @@ def read(recording: Path, wide: bool) -> List[List[int]]:
     with recording.open(newline="") as file:
         rows = [row for row in csv.reader(line for line in file if not line.startswith("#"))][1:]
     if not rows:
-        sys.exit("%s has no values: want a title and a line for each instant" % recording)
+        raise Failure("%s has no values: want a title and a line for each instant" % recording)
     try:
         if wide:
             return [half for column in zip(*rows, strict=True) for half in split_wide([int(cell) for cell in column])]
         return [[round(5000 * float(cell)) for cell in column] for column in zip(*rows)]
     except ValueError as e:
-        sys.exit("%s: %s; want lines of numbers such as %s" % (recording, e, "70000,-5" if wide else "0.25,0.5"))
+        raise Failure("%s: %s; want lines of numbers such as %s" % (recording, e, "70000,-5" if wide else "0.25,0.5"))
 
 
-def main(arguments: List[str]) -> None:
+def send(arguments: List[str], progress: Progress) -> None:
     wide = arguments[:1] == ["--wide"]
     if wide:
         arguments = arguments[1:]
     if len(arguments) not in (4, 5):
-        sys.exit(__doc__)
+        raise Failure(__doc__)
     if not arguments[2].rpartition(":")[0]:
-        sys.exit("the gateway is %r: want HOST:PORT" % arguments[2])
+        raise Failure("the gateway is %r: want HOST:PORT" % arguments[2])
     directory, trust_file, ca = (Path(arguments[i]) for i in (0, 1, 3))
     trust = tlog.TrustBundle(trust_file.read_bytes())
     own = open_meter(directory)
     connection = connect(arguments[2], ca, directory)
+    progress.undelivered = len(arguments) == 4 and any(Path(own.outbox.folder).glob("*.json"))
 
     head = connection.call(lambda gateway: place(gateway, own.meter_id))
     counter, digest = meter.newest_sample(head.place.proofs, trust, own.meter_id)
@@ -146,6 +170,7 @@ def main(arguments: List[str]) -> None:
 
     if len(arguments) == 5:
         own.sample(read(Path(arguments[4]), wide), time.time_ns(), NOT_SYNCHRONISED, height, block, RICE)
+        progress.undelivered = True
     else:
         request = SubmitHeartbeatRequest(record=own.heartbeat(time.time_ns(), NOT_SYNCHRONISED, height, block))
         connection.call(lambda gateway: gateway.SubmitHeartbeat(request, timeout=ANSWER_WITHIN))
@@ -153,7 +178,7 @@ def main(arguments: List[str]) -> None:
 
     outbox = sorted(Path(own.outbox.folder).glob("*.json"))  # this sample, and what earlier runs left
     said: Set[str] = set()
-    retry_each(outbox, lambda waiting: connection.call(lambda gateway: submit(gateway, waiting, trust, said)))
+    retry_each(outbox, lambda waiting: connection.call(lambda gateway: submit(gateway, waiting, trust, said, progress)))
 
 
 def proxy() -> str:
@@ -162,12 +187,38 @@ def proxy() -> str:
     return "; it was tried through the proxy in %s, unless no_proxy names the gateway" % names[0] if names else ""
 
 
-if __name__ == "__main__":
+def try_to_send(arguments: List[str], progress: Progress) -> Optional[str]:
+    """Returns why the run failed, or None."""
     try:
-        main(sys.argv[1:])
+        send(arguments, progress)
+    except Failure as err:
+        return str(err)
     except grpc.RpcError as err:
-        sys.exit("the gateway did not answer, and the next run sends what waits: %s%s" % (err.details(), proxy()))
+        return "the gateway did not answer, and the next run sends what waits: %s%s" % (err.details(), proxy())
     except OSError as err:
-        sys.exit("%s: %s" % (err.filename, err.strerror))
+        return "%s: %s" % (err.filename, err.strerror)
     except wire.Refused as err:
-        sys.exit("TRUST, or what the gateway gave, does not hold: %s" % err)
+        return "TRUST, or what the gateway gave, does not hold: %s" % err
+    except Exception:  # Python would exit with 1, which under --strict means "recorded"
+        return traceback.format_exc()
+    return None
+
+
+def main(arguments: List[str]) -> int:
+    try:
+        strict = "--strict" in arguments or verify.strict_by_default()
+    except ValueError as err:
+        print(err, file=sys.stderr)
+        return USAGE
+    progress = Progress()
+    failure = try_to_send([argument for argument in arguments if argument != "--strict"], progress)
+    if failure is None:
+        return UNUSABLE if strict and progress.unusable else 0
+    print(failure, file=sys.stderr)
+    if not strict:
+        return 1
+    return UNDELIVERED if progress.undelivered else FAILED
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

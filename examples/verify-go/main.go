@@ -2,6 +2,9 @@
 //
 // It is a separate module, as your program would be. The trust bundle defines who certifies the ledger; get its
 // digest from the network's operators over a channel that you trust.
+//
+// Exit code 0 means that the receipts are genuine, not that their values may be used. That needs the later
+// statements, which package client and "lacre receipt verify --strict" read.
 package main
 
 import (
@@ -56,7 +59,12 @@ func check(trustFile string, receipts []string) (allVerified bool, err error) {
 			allVerified = false
 			continue
 		}
-		fmt.Print(receipt.Describe(r, nil))
+		summary := receipt.Describe(r, nil)
+		// A genuine record may have no value to use. Only the assessment decides that.
+		if a := receipt.Assess(receipt.FactsOf(&report, &summary)); a.Use == receipt.NoValue {
+			fmt.Printf("%s: no value to use: %s\n", path, a.Headline)
+		}
+		fmt.Print(summary)
 	}
 	return allVerified, nil
 }

@@ -230,6 +230,30 @@ class Measurements(unittest.TestCase):
             self.assertEqual(done.returncode, code, done.stderr)
             self.assertIn(want, done.stdout + done.stderr)
 
+    def test_strict(self) -> None:
+        speed = ["--module", str(ALGORITHMS / "speed/speed.wasm")]
+        for variable, arguments, code, want in (
+                ("", ["plain.bundle", "--strict", *speed], 0, "usable as of 2026-"),
+                ("1", ["plain.bundle", "--max-fuel", "9", *speed], 2, "not recomputed: the module needs more than 9 fuel"),
+                ("1", ["plain.bundle"], 2, "not recomputed: give --module"),
+                ("1", ["plain.bundle.standing"], 0, "usable as of"),  # it has no raw vector
+                ("true", ["doubted.bundle"], 1, "the outcome is contested"),
+                ("1", ["corrected.bundle", *speed], 1, "the outcome is corrected"),
+                ("1", ["refused.bundle"], 1, "the outcome is refused"),
+                ("0", ["doubted.bundle"], 0, ""),
+                ("yes", ["plain.bundle"], 64, "LACRE_STRICT is 'yes'; want 1 or 0")):
+            command = [sys.executable, "-B", str(HERE / "verify.py"), "--trust", "trust", *arguments]
+            done = subprocess.run(command, cwd=DATA, capture_output=True, text=True,
+                                  env=os.environ | {"LACRE_STRICT": variable})
+            self.assertEqual(done.returncode, code, done.stderr)
+            self.assertIn(want, done.stderr)
+
+        alone = casefile.Files(load("plain").main, b"", b"", b"")
+        self.assertEqual(verify.strict_exit(check(alone, SPEED)), (2, "not known to be usable: the outcome is unknown"))
+        report = check(load("plain"), SPEED)
+        report["assessment"]["use"] = "none"  # as for a value that is too uncertain
+        self.assertEqual(verify.strict_exit(report), (1, "not usable: there is no value to use"))
+
 
 if __name__ == "__main__":
     print("seed %d" % SEED)

@@ -2,19 +2,23 @@
 """Verifies a Lacre receipt or bundle offline, written from docs/formats.md ("Receipts", "Bundles") and nothing else.
 
 usage: verify.py RECEIPT|BUNDLE|CASE... --trust TRUST [--pin HEX] [--authorities PEM] [--retirements FILE]
-                 [--module WASM] [--max-fuel N] [--json]
+                 [--module WASM] [--max-fuel N] [--json] [--strict]
 
 Exit codes: 0 verified, 1 refuted (or another trust bundle than the pinned one), 2 undecidable, 3 a file could not be read,
 64 wrong usage. With several files, the exit code is that of the first one that is not verified.
+
+With --strict, or LACRE_STRICT=1, 0 also means that the value may be used, and that the result was recomputed if the file
+has its raw vector. Otherwise the code is 1 for no, and 2 for unknown.
 """
 import argparse
 import json
+import os
 import re
 import shlex
 import signal
 import sys
 import time
-from typing import Any, Optional
+from typing import Any, Optional, TextIO
 
 import assessment
 import casefile
@@ -562,9 +566,9 @@ def assess(verifier: Verifier, newest: Verifier, table_file: bytes, report: dict
     return assessment.assess(findings, report["notes"])
 
 
-def show(line: str) -> None:
+def show(line: str, file: Optional[TextIO] = None) -> None:
     """Prints a line that may quote an untrusted file."""
-    print("".join(c if c.isprintable() else "?" for c in line))
+    print("".join(c if c.isprintable() else "?" for c in line), file=file)
 
 
 def print_assessment(report: dict[str, Any]) -> None:
@@ -606,6 +610,31 @@ def print_report(path: str, report: dict[str, Any]) -> None:
     show("%s: %s" % (report["verdict"], report["conclusion"]))
 
 
+def strict_exit(report: dict[str, Any]) -> tuple[int, str]:
+    """Returns the exit code under --strict, and a line that explains it. See docs/reference/commands.md."""
+    a = report["assessment"]
+    steps = {step["name"]: step for step in report["steps"]}
+    if a["outcome"] in ("unknown", "uncheckable"):
+        return EXIT[UNDECIDABLE], "not known to be usable: the outcome is " + a["outcome"]
+    if a["outcome"] != "unchallenged":
+        return EXIT[REFUTED], "not usable: the outcome is " + a["outcome"]
+    if a["use"] != "certified":
+        return EXIT[REFUTED], "not usable: there is no value to use"
+    has_raw_vector = "raw vector" in steps and steps["raw vector"]["verdict"] == VERIFIED
+    if has_raw_vector and steps["re-execution"]["verdict"] != VERIFIED:
+        why = steps["re-execution"]["detail"]
+        return EXIT[UNDECIDABLE], "not known to be usable: the result was not recomputed: " + why
+    return EXIT[VERIFIED], "usable as of " + a["asOf"]
+
+
+def strict_by_default() -> bool:
+    """Reads LACRE_STRICT. Raises ValueError if it is neither on nor off."""
+    value = os.environ.get("LACRE_STRICT", "")
+    if value not in ("", "0", "false", "1", "true"):
+        raise ValueError("LACRE_STRICT is %.40r; want 1 or 0" % value)
+    return value in ("1", "true")
+
+
 class Limit(argparse.Action):
     """Stores an option that limits trust. An empty or a second value would drop the limit, so both are errors."""
 
@@ -643,7 +672,13 @@ def main(arguments):
     parser.add_argument("--max-fuel", metavar="N", type=int, default=recompute.MAX_FUEL,
                         help="abandon a run of the module after this much fuel (default %(default)d)")
     parser.add_argument("--json", action="store_true", help="print one JSON value instead of text")
+    parser.add_argument("--strict", action="store_true",
+                        help="exit with 0 only if the value may be used; 1 means no, 2 unknown (default: $LACRE_STRICT)")
     given = parser.parse_args(arguments)
+    try:
+        strict = given.strict or strict_by_default()
+    except ValueError as err:
+        parser.error(str(err))
     if given.pin and not (given.trust and re.fullmatch("[0-9a-f]{64}", given.pin)):
         parser.error("--pin wants 64 hexadecimal digits, and --trust")
     if given.max_fuel < 0:
@@ -673,7 +708,11 @@ def main(arguments):
             if len(given.files) > 1:
                 show("File: " + path)
             print_report(path, report)
-        return EXIT[report["verdict"]]
+        if not strict:
+            return EXIT[report["verdict"]]
+        code, why = strict_exit(report)
+        show("verify.py: %s: %s" % (path, why), sys.stderr)
+        return code
 
     codes = [verify_file(path) for path in given.files]
     return next((code for code in codes if code), 0)

@@ -12,7 +12,7 @@ set -euo pipefail
 if [ $$ -ne 1 ]; then # in private namespaces, the kernel removes all processes and counters when the script ends
   exec unshare --net --pid --kill-child "$0" "$@"
 fi
-unset LACRE_NETWORK LACRE_TRUST
+unset LACRE_NETWORK LACRE_TRUST LACRE_STRICT
 PATH=$PATH:/usr/sbin
 config=$(realpath "$(dirname "$0")/../../deploy/haproxy.cfg")
 lacre=$(realpath "$1")/lacre

@@ -1,7 +1,7 @@
 # Source this file to wait for a condition in a test script. internal/testing/testwait is the same for Go tests.
 
 # A test script must never act on the network that its user works with.
-unset LACRE_NETWORK LACRE_TRUST
+unset LACRE_NETWORK LACRE_TRUST LACRE_STRICT
 
 # soon [--while PID] COMMAND...: retries the command until it succeeds, and leaves its output in the file "said" in
 # $work. It fails and prints the last output after five minutes, or as soon as the process PID has ended.

@@ -171,7 +171,7 @@ func (s *stage) run(ctx context.Context, st step) Cost {
 	if st.into != "" {
 		command.Stdout = &stdout
 	}
-	command.Env = append(os.Environ(), "HOME="+cache, "XDG_CACHE_HOME="+cache)
+	command.Env = append(os.Environ(), "HOME="+cache, "XDG_CACHE_HOME="+cache, "LACRE_STRICT=0")
 	received, begun := new(atomic.Int64), time.Now()
 	s.received.Store(received)
 	if err = s.starter.Start(command); err == nil {

@@ -86,7 +86,8 @@ If an approval withholds its module, pass the copy that you were lent with
 what was not checked.
 
 Exit code: 0 if there are no findings; 1 if there are findings; 2 if something
-could not be checked, or the ledger ends under replaced keys.`,
+could not be checked, or the ledger ends under replaced keys. With --strict, 2
+also if a result was not recomputed, unless its raw vector has expired.`,
 		Example: `  lacre audit
   lacre audit --ledger nodes/replica-authority/data --trust trust --module escrow.wasm
   lacre audit --ledger nodes/replica-authority/data --trust trust --cross-check budgeted
@@ -120,6 +121,7 @@ could not be checked, or the ledger ends under replaced keys.`,
 	r.StateFlags(c, defaultAuditState, "continue from the saved state")
 	c.AddCommand(newAuditReport(a))
 	base.Rare(c, "save-tiles", "cold", "from-block", "seed", "state", "cross-check")
+	a.StrictFlag(c)
 	return a.Summarising(c)
 }
 
@@ -220,7 +222,8 @@ func concludeAudit(a *base.App, trust *base.TrustFlags, origin, state string, ou
 			a.Say("state saved in %s; --resume continues at block %d", state, outcome.State.Next())
 		}
 	}
-	verdict := base.Exit(base.ExitOf(outcome.Judgement()))
+	result := &base.Result{NotRecomputed: whyNotRecomputed(outcome.Report)}
+	verdict := a.Judge(result, base.ExitOf(outcome.Judgement()))
 	switch {
 	case ended == nil || outcome.Judgement() == receipt.Refuted:
 	case errors.Is(ended, context.Canceled):
@@ -229,6 +232,19 @@ func concludeAudit(a *base.App, trust *base.TrustFlags, origin, state string, ou
 		verdict = &base.ExitError{Code: base.ExitUndecidable, Err: ended}
 	}
 	return a.Both(verdict, written)
+}
+
+// whyNotRecomputed returns "" if an audit, whose report may be nil, recomputed every result that has a raw vector.
+func whyNotRecomputed(r *audit.Report) string {
+	switch {
+	case r == nil:
+		return ""
+	case r.ReExecuted+r.Expired.RawVectors < r.Measurements:
+		return fmt.Sprintf("only %d of %d results were recomputed", r.ReExecuted, r.Measurements)
+	case r.FromHeight > 0 && r.SamplePermille < 1000:
+		return "the audit that was resumed did not recompute every result"
+	}
+	return ""
 }
 
 func printAudit(a *base.App, trust *base.TrustFlags, origin string, outcome *source.Audited, ended error) error {

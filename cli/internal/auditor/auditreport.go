@@ -69,7 +69,8 @@ ones, which is much faster. An interrupted replay saves its state even without
 The default is the first replica that responds.
 
 Exit code: 0 if there are no objections; 1 if there are objections; 2 if
-something could not be decided, or the ledger ends under replaced keys.`,
+something could not be decided, or the ledger ends under replaced keys. With
+--strict, 2 also without --sample 100%.`,
 		Example: `  lacre audit report --from 2026-01-01 --until 2027-01-01 --html 2026.html --csv 2026.csv
   lacre audit report --from 2026-12-01 --silent 24h --sample 1%
   lacre audit report --ledger nodes/replica-authority/data --trust trust --json`,
@@ -90,6 +91,7 @@ something could not be decided, or the ledger ends under replaced keys.`,
 	f.StringVar(&r.table, "csv", "", "`file` to write one row per meter to, as CSV")
 	r.StateFlags(c, defaultReportState, "continue from the saved state")
 	base.Rare(c, "overdue", "module", "owners", "state", "resume")
+	a.StrictFlag(c)
 	return a.Summarising(c)
 }
 
@@ -175,7 +177,12 @@ func showAuditReport(a *base.App, r *auditReport, origin string, made *overview.
 			err = errors.Join(err, a.WriteFile(path, content))
 		}
 	}
-	return a.Both(base.Exit(base.ExitOf(made.Verdict)), errors.Join(err, a.KeepState(r.State, replayed.State)))
+	err = errors.Join(err, a.KeepState(r.State, replayed.State))
+	var result base.Result
+	if r.sample < 1 {
+		result.NotRecomputed = "not every result was recomputed; give --sample 100%"
+	}
+	return a.Both(a.Judge(&result, base.ExitOf(made.Verdict)), err)
 }
 
 // keepUnfinished saves the state of a replay that stopped early, in the default file if path is empty.

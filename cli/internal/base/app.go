@@ -16,6 +16,9 @@ type App struct {
 	Details  bool     // --details flag of the running command
 	Zone     ZoneFlag // --zone of a command that takes a time
 
+	Strict              bool // --strict, or its variable
+	RequireUnchallenged bool // --require-unchallenged
+
 	// Interrupted is closed when a signal interrupts the command, which cancels its prompts. It may be nil.
 	Interrupted <-chan struct{}
 }

@@ -27,8 +27,8 @@ func NetworkVar(c *cobra.Command, dir *string, usage string) {
 	annotate(c, VariableKey, NetworkVariable, []string{"network"})
 }
 
-// ApplyEnvironment sets --network and --trust from the environment, without marking them as changed. Flags win. That
-// includes --network over LACRE_TRUST, because a network directory contains a trust bundle.
+// ApplyEnvironment sets --network, --trust and --strict from the environment, without marking them as changed. Flags
+// win. That includes --network over LACRE_TRUST, because a network directory contains a trust bundle.
 func (a *App) ApplyEnvironment(c *cobra.Command) error {
 	for _, name := range []string{"network", "trust"} {
 		f := c.Flags().Lookup(name)
@@ -48,7 +48,7 @@ func (a *App) ApplyEnvironment(c *cobra.Command) error {
 			return Usage("%s: %w", variable, err)
 		}
 	}
-	return nil
+	return a.applyStrictVariable(c)
 }
 
 // NetworkFlag returns the text to append to a suggested command so that it uses the network directory of t.

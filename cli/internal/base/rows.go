@@ -3,10 +3,12 @@ package base
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/text/plural"
 )
 
 // RowTable returns a human-readable table on stdout.
@@ -29,6 +31,17 @@ func (a *App) SayStale(path string, stale []measurements.Stale) {
 		"the file does not show it; write a new file to update them", rows, path)
 	for _, s := range stale {
 		a.Say("  %s", s)
+	}
+}
+
+// NoteFile adds to r what an existing output file shows: unusable is its measurements.File.Unusable, and stale lists
+// the rows that it wrongly shows as usable.
+func (r *Result) NoteFile(path string, unusable uint64, stale []measurements.Stale) {
+	switch {
+	case unusable > 0:
+		r.Unusable = fmt.Sprintf("%s has %s without a value to use", path, plural.Count(unusable, "earlier row"))
+	case len(stale) > 0:
+		r.Unusable = fmt.Sprintf("%s: %s", path, stale[0])
 	}
 }
 

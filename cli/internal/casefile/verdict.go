@@ -1,6 +1,7 @@
 package casefile
 
 import (
+	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/cli/internal/screen"
 	"github.com/lacre-metrology/lacre/core/receipt"
 )
@@ -22,4 +23,17 @@ func Tone(a *receipt.Assessment) screen.Tone {
 		}
 	}
 	return screen.Good
+}
+
+// WhyNotRecomputed returns why the result of a file that has its raw vector was not recomputed. It returns "" if the
+// result was recomputed, or if the file has no raw vector.
+func WhyNotRecomputed(checked *receiptcheck.Verified) string {
+	step := checked.Step(receipt.StepReExecution)
+	switch {
+	case checked.Contents == nil, checked.Contents.RawVector == nil, step.Verdict == receipt.Verified:
+		return ""
+	case checked.Contents.Module == nil:
+		return "the result was not recomputed, because its module is missing; give --module FILE"
+	}
+	return "the result was not recomputed: " + step.Detail
 }

@@ -77,7 +77,8 @@ it with approved software, and a replicated ledger keeps the record.
 
 At a terminal, a command prints a summary. --details or a pipe gives the whole
 report, and --json gives it to programs. LACRE_NETWORK and LACRE_TRUST supply
-the defaults of --network and --trust. ` + screen.NoColourVariable + ` turns colours off.`,
+the defaults of --network and --trust. ` + screen.NoColourVariable + ` turns colours off. In scripts,
+set LACRE_STRICT=1, so that exit code 0 means that a value may be used.`,
 		Example: `  lacre demo
   lacre dev
   lacre --version
@@ -105,7 +106,7 @@ the defaults of --network and --trust. ` + screen.NoColourVariable + ` turns col
 	}
 	base.CompleteMeters(root)
 	a.AddZones(root)
-	applyConventions(root)
+	applyConventions(a, root)
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
 		if c.Name() == cobra.ShellCompRequestCmd {
 			if err := base.CompleteFlags(root); err != nil {

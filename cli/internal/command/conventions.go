@@ -7,7 +7,7 @@ import (
 )
 
 // applyConventions gives c and the commands below it what all commands have in common.
-func applyConventions(c *cobra.Command) {
+func applyConventions(a *base.App, c *cobra.Command) {
 	has := func(name string) bool { return c.Flags().Lookup(name) != nil }
 	if has("details") && has("json") {
 		base.IgnoredWith(c, "json", "details")
@@ -23,8 +23,9 @@ func applyConventions(c *cobra.Command) {
 	if has("offset") && has("scale") {
 		base.OnlyWith(c, "scale", "offset")
 	}
+	acceptStrict(a, c)
 	base.WatchLimits(c)
 	for _, child := range c.Commands() {
-		applyConventions(child)
+		applyConventions(a, child)
 	}
 }

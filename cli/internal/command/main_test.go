@@ -13,7 +13,7 @@ func TestMain(m *testing.M) {
 	dir, err := os.MkdirTemp("", "lacre-cache-")
 	if err == nil {
 		err = errors.Join(os.Setenv("XDG_CACHE_HOME", dir),
-			os.Unsetenv(base.NetworkVariable), os.Unsetenv(base.TrustVariable))
+			os.Unsetenv(base.NetworkVariable), os.Unsetenv(base.TrustVariable), os.Unsetenv(base.StrictVariable))
 	}
 	if err != nil {
 		panic(err)

@@ -74,7 +74,7 @@ in one pass over the blocks. With --json it prints one object per line.
 
 Exit code: 0 if the bill is complete; 1 if a window is refuted; 2 if something
 is missing, no replica is recent (see --stale), or the trust bundle is too old
-to decide.`,
+to decide. With --strict, 1 also if a billed value may not be used.`,
 		Example: `  lacre meter bill my-station --from 2026-01-01 --until 2026-02-01
   lacre meter bill my-station --from 2026-01-31T18:00:00Z --until 2026-01-31T19:30:00Z --csv
   lacre meter bill my-water-meter --sum volume --json
@@ -102,6 +102,7 @@ to decide.`,
 	f.BoolVar(&r.all, "all", false, "bill every electricity meter of the ledger; needs --csv or --json")
 	f.BoolVar(&r.deliveries, "deliveries", false,
 		"each measurement is a separate delivery; nothing flows between them")
+	a.StrictFlag(c)
 	a.Summarising(c)
 	base.IgnoredWith(c, "csv", "details")
 	base.Rare(c, "details", "deliveries")
@@ -170,9 +171,9 @@ func runBill(ctx context.Context, a *base.App, r *billRun, meters []string) erro
 	case err != nil:
 		return base.Judged(ctx, err)
 	case !complete:
-		return base.Exit(base.ExitUndecidable) // the bill lists what is missing
+		return a.Judge(&printer.result, base.ExitUndecidable) // the bill lists what is missing
 	}
-	return nil
+	return a.Judge(&printer.result, base.ExitOK)
 }
 
 // checkSelection fails unless the command line has either distinct meters, or --all and the flags that suit it.
@@ -261,6 +262,7 @@ type billPrinter struct {
 	flags   *queryFlags
 	options bills.Options
 	bar     *progress.Progress // must be stopped before any output, which would otherwise share its line
+	result  base.Result
 }
 
 func (p *billPrinter) showProgress(done, total uint64) { p.bar.Set(int(done), int(total)) }
@@ -295,6 +297,11 @@ func (p *billPrinter) printOne(ctx context.Context, ledger bills.Ledger, meters 
 
 func (p *billPrinter) printSimpleForm(bill *measurements.Bill) error {
 	p.bar.Stop()
+	if bill.Windows > 0 {
+		p.noteBill(bill.Meter, bill.Complete, bill.Assessment)
+	} else { // the assessment is that of a window that was not billed
+		p.noteBill(bill.Meter, bill.Complete, nil)
+	}
 	if !p.flags.csv {
 		return printTotal(p.app, bill, bill.Complete, bill.Assessment)
 	}
@@ -304,6 +311,7 @@ func (p *billPrinter) printSimpleForm(bill *measurements.Bill) error {
 
 func (p *billPrinter) printGeneralForm(bill *bills.Bill) error {
 	p.bar.Stop()
+	p.noteBill(bill.Meter, bill.Complete, bill.Assessment)
 	if !p.flags.csv {
 		return printTotal(p.app, bill, bill.Complete, bill.Assessment)
 	}
@@ -340,6 +348,7 @@ func (p *billPrinter) printAll(ctx context.Context, ledger bills.Ledger) (comple
 	stopProgress := sync.OnceFunc(p.bar.Stop)
 	summary, err := ledger.All(ctx, p.options, func(bill *bills.Bill) error {
 		stopProgress()
+		p.noteBill(bill.Meter, bill.Complete, bill.Assessment)
 		return table.Write(bill)
 	})
 	stopProgress()

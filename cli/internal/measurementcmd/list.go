@@ -25,6 +25,9 @@ type measurementsRun struct {
 	sum    []string
 
 	usable []measurements.Place // rows that the file shows as usable, until they are rechecked
+
+	unusable uint64 // rows that the file shows with a value that may not be used
+	result   base.Result
 }
 
 // NewMeterMeasurements returns the command "lacre meter measurements".
@@ -58,7 +61,9 @@ and reports whether any measurement is missing. For a cumulative register, the
 total is the last reading minus the first.
 
 Exit code: 0 if all rows are verified; 1 if a row is refuted; 2 if no replica
-is recent (see --stale), or the trust bundle is too old to decide.`,
+is recent (see --stale), or the trust bundle is too old to decide. With --strict,
+also 1 if a value may not be used, and 2 if that is unknown or a measurement may
+be missing. Refusals and canaries do not count.`,
 		Example: `  lacre meter measurements my-meter --from 2026-01-31 --until 2026-02-01
   lacre meter measurements my-meter --csv --out speeds.csv
   lacre meter measurements my-meter --json --follow
@@ -82,6 +87,7 @@ is recent (see --stale), or the trust bundle is too old to decide.`,
 	f.BoolVar(&r.follow, "follow", false, "keep listing new measurements until interrupted")
 	f.StringVarP(&r.out, "out", "o", "", "`file` to append the rows to; needs --csv or --json")
 	base.ValuesVar(c, &r.sum, "sum", "`name` of a value to total instead of listing rows (repeatable)")
+	a.StrictFlag(c)
 	a.Summarising(c)
 	base.IgnoredWith(c, "csv", "details")
 	return c
@@ -121,6 +127,7 @@ func openOutput(a *base.App, r *measurementsRun, o *measurements.Options) (out m
 		}
 		o.Have = file.Have
 		r.usable = file.Usable
+		r.unusable = file.Unusable
 		return file, file.Close, nil
 	case a.JSON:
 		out = measurements.NewJSON(a.Out)
@@ -167,17 +174,27 @@ func runMeasurements(ctx context.Context, a *base.App, r *measurementsRun, meter
 	}
 	totals := measurements.NewTotals(meter, r.sum, o.Have)
 	totals.Zone = o.Zone
-	err = r.writeRows(ctx, a, replica, measurements.New(replica, o), totals, out)
+	reader := measurements.New(replica, o)
+	err = r.writeRows(ctx, a, replica, reader, totals, out)
 	bar.Stop()
 	// A period without measurements produces an empty table, so that a nightly job does not fail on a quiet day.
 	if none, ok := errors.AsType[*measurements.NoneError](err); ok && none.First != "" && len(r.sum) == 0 {
 		a.Say("%v", none)
-		return done()
+		err = done()
+	} else if err = errors.Join(err, done()); err == nil {
+		err = r.printTotals(a, totals, out)
 	}
-	closeErr := done()
-	if err := errors.Join(err, closeErr); err != nil {
+	if err == nil && a.Strict {
+		r.result.Incomplete, err = r.whyIncomplete(ctx, replica, reader, totals)
+	}
+	if err != nil {
 		return base.JudgedRow(err)
 	}
+	return a.Judge(&r.result, base.ExitOK)
+}
+
+// printTotals prints the sums, or else the counts that follow the rows in out.
+func (r *measurementsRun) printTotals(a *base.App, totals *measurements.Totals, out measurements.Writer) error {
 	switch {
 	case r.follow:
 		a.Say("stopped after %s, each verified", plural.Count(totals.Measurements, "measurement"))
@@ -226,6 +243,7 @@ func (r *measurementsRun) writeRows(ctx context.Context, a *base.App, replica *r
 		return err
 	}
 	a.SayStale(r.out, stale)
+	r.result.NoteFile(r.out, r.unusable, stale)
 	if !r.follow {
 		return reader.Conclude(ctx, totals)
 	}
@@ -281,6 +299,7 @@ func (r *measurementsRun) writeNewRows(ctx context.Context, reader *measurements
 		if err := totals.Add(row); err != nil {
 			return err
 		}
+		r.noteRow(row)
 		if len(r.sum) > 0 {
 			continue
 		}

@@ -27,6 +27,8 @@ type MeterFlags struct {
 	Trust base.TrustFlags
 	dir   string
 
+	Canaries bool // the samples are test signals, so --strict does not assess their values
+
 	oneDirection bool                // --one-direction
 	consecutive  bool                // each recording begins where the previous one ends
 	current      *meter.Registration // cached by the method registration
@@ -34,6 +36,8 @@ type MeterFlags struct {
 
 	errorsAtTerminal bool // stderr is a terminal
 	summarises       bool // the command has --details, so SendBeside may print a summary
+
+	delivery delivery
 }
 
 // Flags declares --dir and the flags that name the network.

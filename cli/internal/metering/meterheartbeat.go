@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,7 +23,10 @@ func NewMeterHeartbeat(a *base.App) *cobra.Command {
 		Long: `Sends a signed heartbeat through the gateway to the ledger. It reports the
 meter's newest counter and clock quality. The SDK sends heartbeats automatically
 while the meter is idle. This command also sends any samples pending in the
-outbox. The ledger accepts one heartbeat every 10 seconds.`,
+outbox. The ledger accepts one heartbeat every 10 seconds.
+
+With --strict, it first waits for the answers to those samples, and exits with 5
+if one is still pending or was refused.`,
 		Example: `  lacre meter heartbeat my-meter`,
 		Args:    base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -32,7 +36,7 @@ outbox. The ledger accepts one heartbeat every 10 seconds.`,
 	m.Flags(c)
 	m.Trust.Flags(c)
 	base.DurationVar(c.Flags(), &timeout, "timeout", time.Minute, "how long to wait for the answer")
-	return c
+	return a.StrictFlag(c)
 }
 
 func runHeartbeat(ctx context.Context, a *base.App, m *MeterFlags, id string, timeout time.Duration) (err error) {
@@ -41,6 +45,11 @@ func runHeartbeat(ctx context.Context, a *base.App, m *MeterFlags, id string, ti
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	if a.Strict {
+		if err := m.deliverPending(ctx, id, timeout); err != nil {
+			return err
+		}
+	}
 	opened, _, err := m.Open(ctx, id, meter.Config{})
 	if err != nil {
 		return err
@@ -54,4 +63,28 @@ func runHeartbeat(ctx context.Context, a *base.App, m *MeterFlags, id string, ti
 		Meter  string `json:"meter"`
 		Newest uint64 `json:"newest_counter"`
 	}{id, newest}, fmt.Sprintf("heartbeat of %s, newest counter %d\n", id, newest))
+}
+
+// deliverPending sends the samples in the outbox, and fails unless all of them are recorded.
+func (m *MeterFlags) deliverPending(ctx context.Context, id string, timeout time.Duration) error {
+	var refused atomic.Bool
+	opened, _, err := m.Open(ctx, id, meter.Config{OnAlarm: func(alarm meter.Alarm) {
+		if alarm.Kind == meter.AlarmRefused && alarm.Counter > 0 { // evidence has no counter
+			refused.Store(true)
+		}
+	}})
+	if err != nil {
+		return err
+	}
+	if err = opened.Flush(ctx); err != nil {
+		err = m.unanswered(opened, timeout, err)
+	}
+	closeErr := opened.Close() // no alarm follows
+	if err == nil && refused.Load() {
+		err = fmt.Errorf(`a pending sample was refused; "lacre meter outbox %s" shows why`, id)
+	}
+	if err != nil {
+		return &base.ExitError{Code: base.ExitUndelivered, Err: errors.Join(err, closeErr)}
+	}
+	return closeErr
 }

@@ -28,8 +28,8 @@ func NewMeterSend(a *base.App) *cobra.Command {
 		Short: "Sign recordings from files, send them, and wait for the receipts",
 		Long: `Signs recordings with the meter's key, sends them to a gateway, and prints each
 result. A recording is a text file with one column per channel or, for an
-interval meter, a table of intervals. The exit code is 0 even if the module
-refuses a sample or fails on it, because the ledger records that result too.
+interval meter, a table of intervals. Without --strict, the exit code is 0 even
+if the module refuses a sample or fails on it: the ledger records that too.
 If a recording was too long for a public module, the result gives both sizes.
 
 ` + base.RecordingForms + `
@@ -58,7 +58,9 @@ asks before it signs, unless you give --yes.
 
 Each sample stays in the outbox until its receipt is verified. If there is no
 answer within --timeout, the next "lacre meter send" or "lacre meter simulate"
-sends the sample again.`,
+sends the sample again.
+
+` + strictHelp,
 		Example: `  lacre meter send my-meter --recording meter/testdata/example.csv --rate 1000
   lacre meter send my-meter --recording a.csv --recording b.csv --rate 1000 --scale 5000 --json
   lacre meter send my-meter --recording c.txt --rate 2000 --separator tab
@@ -114,9 +116,10 @@ sends the sample again.`,
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show how the files are understood, and sign nothing")
 	c.Flags().BoolVar(&yes, "yes", false, "sign a table of intervals without asking at a terminal")
 	base.DurationVar(c.Flags(), &timeout, "timeout", time.Minute, "how long to wait for the receipts")
+	m.StrictFlag(a, c)
 	a.Summarising(c)
 	base.IgnoredWith(c, "dry-run", "details", "timeout", "consecutive", "server", "spki", "as", "trust", "pin",
-		"evidence", "evidence-key", "media-type")
+		"evidence", "evidence-key", "media-type", "strict")
 	base.Rare(c, "consecutive", "yes", "timeout", "evidence", "evidence-key", "offset", "wide", "separator",
 		"time-column", "decimal-comma", "zone", "import-column", "export-column", "energy-unit", "energy",
 		"decimal-point", "thousands", "net", "add-columns", "times", "midnight", "date-order", "skip-estimates",

@@ -56,6 +56,7 @@ const repeatAlarmsEvery = time.Minute
 func SendBeside(ctx context.Context, a *base.App, m *MeterFlags, beside *Attached, id string, timeout time.Duration,
 	n int, next func(*meter.Registration, int) (SentSample, [][]int16, error)) (err error) {
 	m.errorsAtTerminal = screen.Of(a.Err).Terminal
+	m.delivery = delivery{planned: n}
 	if _, err := m.registration(ctx, id); err != nil { // a silent gateway must not use up the timeout here
 		return err
 	}
@@ -114,6 +115,7 @@ func SendBeside(ctx context.Context, a *base.App, m *MeterFlags, beside *Attache
 		return err
 	}
 	sent, refused, err := answers(ctx, opened, s, sent)
+	m.delivery.answered = sent
 	if err == nil {
 		err = opened.Flush(ctx) // samples left by earlier runs
 	}
@@ -198,6 +200,7 @@ func (m *MeterFlags) record(ctx context.Context, opened *meter.Meter, s *meter.R
 		if err != nil {
 			return nil, m.unanswered(opened, timeout, err)
 		}
+		m.delivery.signed++
 		if length == 0 { // otherwise the next recording has already begun
 			release()
 			release = nil
@@ -244,6 +247,8 @@ func (s *SentSample) wait(ctx context.Context, m *meter.Meter, registered *meter
 	if err != nil {
 		return err
 	}
+	s.Counter = r.Sample.Counter // the meter may have signed the capture again, under another counter
+	s.Sample = r.Sample.Digest.String()
 	schema := registered.Schema // the module's schema at the time of the meter's registration
 	if schema == nil || registered.Module != r.Claim.Algorithm {
 		schema, _ = statement.BuiltIn(r.Claim.Algorithm)

@@ -62,7 +62,9 @@ Such records are left out unless you give --evidence-key: the full record is
 then encrypted for that authority and stored by the gateway. In that case only
 the importer has checked the station's signature, and the receipt states this.
 
-Exit code: 0 no record was left out; 3 some were left out, or the import failed.`,
+Exit code: 0 no record was left out; 3 some were left out, or the import failed.
+With --strict, also 1 if an imported session has no energy value, and 2 if pages
+are missing or records are still waiting.`,
 		Example: `  lacre ocmf import my-station records/
   lacre ocmf import my-station records/ --dry-run
   lacre ocmf import my-station january.xml february.xml --evidence-key evidence.pub --json
@@ -98,6 +100,7 @@ Exit code: 0 no record was left out; 3 some were left out, or the import failed.
 	f.BoolVar(&o.renumbered, "renumbered", false,
 		"the records are of the same meter as the earlier ones, although they have another serial number")
 	base.Rare(c, "requeue", "forget", "state", "timeout", "meter-number", "renumbered")
+	a.StrictFlag(c)
 	return a.Summarising(c)
 }
 
@@ -187,10 +190,28 @@ func runOCMFImport(ctx context.Context, a *base.App, o *ocmfImport, args []strin
 		summary.Add("Fleet", plural.Count(s.Stations, "station"))
 		err = errors.Join(err, a.Answer(s, fleetText(s, o.dry), summary))
 	}
-	if err == nil && left > 0 && ctx.Err() == nil {
+	if err != nil {
+		return err
+	}
+	if left > 0 && ctx.Err() == nil {
 		return base.Exit(base.ExitFailed)
 	}
-	return err
+	return a.Judge(resultOfImport(s), base.ExitOK)
+}
+
+// resultOfImport returns what --strict judges. An import shows no value, so only a bill assesses its sessions.
+func resultOfImport(s *importer.Summary) *base.Result {
+	result := new(base.Result)
+	if s.Refused > 0 {
+		result.Unusable = plural.Phrase(s.Refused, "session has", "sessions have") + " no energy value"
+	}
+	switch {
+	case s.Left+s.Waiting+s.Queued > 0:
+		result.Incomplete = "some records are not on the ledger yet"
+	case len(s.Gaps) > 0:
+		result.Incomplete = "pages are missing"
+	}
+	return result
 }
 
 // imported is the result of importing the records of one station.

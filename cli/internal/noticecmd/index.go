@@ -44,6 +44,8 @@ type indexRow struct {
 
 	exit int   // the exit code that this row alone would cause
 	err  error // why the row failed
+
+	notRecomputed string // why the result of a notice that may be sent was not recomputed
 }
 
 // setValue completes the row of a notice that may be sent.

@@ -84,7 +84,8 @@ where RECORD is the correction. The withdrawn notice keeps all its files.
 
 Exit code: 0 if every notice is ready or reissued, or was withdrawn with
 --withdraw. Otherwise the highest of: 1 if one is withheld, withdrawn or not
-genuine; 2 if one could not be checked; 3 if one failed for another reason.`,
+genuine; 2 if one could not be checked; 3 if one failed for another reason.
+With --strict, 2 also if the result in a notice was not recomputed.`,
 		Example: `  lacre notice my-meter 41 --url https://radar.example --out notices
   lacre notice tickets.csv --url https://radar.example --out notices >index.csv
   lacre notice - --url https://radar.example --out notices --key authority.pem --purpose "batch 17" --json
@@ -114,10 +115,11 @@ genuine; 2 if one could not be checked; 3 if one failed for another reason.`,
 	casefile.LanguageFlag(c, &r.language)
 	r.zone.Register(f, "for the times in the reports (default: this computer's)")
 	r.StaleFlag(c, 10*time.Minute)
+	a.StrictFlag(c)
 	base.Rare(c, "module", "timestamps", "authorities", "reader", "passphrase-file")
 	base.OnlyWith(c, "key", "reader", "passphrase-file")
 	base.IgnoredWith(c, "withdraw", "url", "module", "timestamps", "authorities", "key", "purpose", "reader",
-		"passphrase-file", "lang", "zone", "stale", "trust", "pin", "network", "server", "as", "timeout")
+		"passphrase-file", "lang", "zone", "stale", "trust", "pin", "network", "server", "as", "timeout", "strict")
 	return c
 }
 
@@ -264,6 +266,7 @@ func writeNotices(ctx context.Context, a *base.App, w *noticeWriter, list []list
 	if err != nil {
 		return err
 	}
+	var result base.Result // a row has its own exit code unless its notice may be sent
 	exit := base.ExitOK
 	counts := map[string]int{}
 	seen := map[string]int{} // line number, by folder name
@@ -289,6 +292,9 @@ func writeNotices(ctx context.Context, a *base.App, w *noticeWriter, list []list
 		if row.err != nil && base.Unreached(row.err) {
 			unreachedErr = row.err
 		}
+		if row.notRecomputed != "" {
+			result.NotRecomputed = fmt.Sprintf("%s: %s", l, row.notRecomputed)
+		}
 		exit = max(exit, row.exit)
 		counts[row.Status]++
 	}
@@ -305,5 +311,5 @@ func writeNotices(ctx context.Context, a *base.App, w *noticeWriter, list []list
 	if unreachedErr != nil {
 		return &base.ExitError{Code: exit, Err: unreachedErr}
 	}
-	return base.Exit(exit)
+	return a.Judge(&result, exit)
 }

@@ -179,6 +179,7 @@ func (w *noticeWriter) issue(ctx context.Context, n *noticeDraft, folder noticeF
 	row.Folder = filepath.Base(string(folder))
 	row.Evidence = decrypted
 	row.setValue(n.checked.Summary)
+	row.notRecomputed = casefile.WhyNotRecomputed(n.checked)
 	if name := findCaseAside(string(folder)); name != "" {
 		note := name + " is a damaged or foreign case file: save what you added to it, and move it out of the folder"
 		row.Reason = strings.TrimPrefix(row.Reason+"; "+note, "; ")

@@ -28,6 +28,9 @@ type affectedRun struct {
 	csv            bool
 	question       affected.Question
 	options        affected.Options
+
+	unusable uint64 // rows that the file shows with a value that may not be used
+	result   base.Result
 }
 
 // NewAffected returns the command "lacre affected".
@@ -61,7 +64,9 @@ default is the network's first responding replica.
 Exit code: 0 the list is complete; 1 a row is refuted; 2 something may be
 missing, no replica is recent (see --stale), the trust bundle is too old to
 decide, or the ledger ends under replaced keys. A counter that is still in
-flight is reported, but does not count as missing.`,
+flight is reported, but does not count as missing. With --strict, also 1 if a
+value may not be used, and 2 if that is unknown, a counter is in flight, or a
+meter has not been heard from since --until.`,
 		Example: `  lacre affected --module "speed 1.2.0" --from 2026-01-01 --until 2026-02-01
   lacre affected --module 1565914d --owners owners.csv --csv --out affected.csv
   lacre affected --meter my-meter --from 2026-01-31T08:00:00Z --json
@@ -88,6 +93,7 @@ flight is reported, but does not count as missing.`,
 	f.StringVar(&r.Owners, "owners", "", "CSV `file` of METER,OWNER")
 	f.BoolVar(&r.csv, "csv", false, "print CSV instead of text")
 	f.StringVarP(&r.out, "out", "o", "", "`file` to add the rows to, with --csv or --json")
+	a.StrictFlag(c)
 	a.Summarising(c)
 	base.IgnoredWith(c, "csv", "details")
 	base.Rare(c, "ledger", "owners", "parameters")
@@ -166,10 +172,16 @@ func runAffected(ctx context.Context, a *base.App, r *affectedRun) error {
 	if err := r.printTotal(a, total); err != nil {
 		return err
 	}
-	if !total.Complete {
-		return base.Exit(base.ExitUndecidable)
+	r.result.NoteFile(r.out, r.unusable, total.Stale)
+	switch {
+	case !total.Complete:
+		return a.Judge(&r.result, base.ExitUndecidable)
+	case len(total.InFlight) > 0:
+		r.result.Incomplete = "counters are still in flight"
+	case total.Coming > 0 && r.question.UntilUnixNano != 0:
+		r.result.Incomplete = plural.Count(total.Coming, "meter") + " may have measured more in this period"
 	}
-	return nil
+	return a.Judge(&r.result, base.ExitOK)
 }
 
 // printTotal prints the conclusion. It follows the rows, where it stays on the screen.
@@ -206,6 +218,7 @@ func listAffected(ctx context.Context, a *base.App, r *affectedRun, scope *affec
 			return nil, err
 		}
 		out, done = file, file.Close
+		r.unusable = file.Unusable
 	case a.JSON:
 		out = measurements.NewJSON(a.Out)
 	case r.csv:
@@ -217,6 +230,7 @@ func listAffected(ctx context.Context, a *base.App, r *affectedRun, scope *affec
 	}
 	for row, err := range reader.Rows(ctx) {
 		if err == nil {
+			r.result.AddRow(row.Meter, row.Counter, &row.Assessment)
 			err = out.Write(row)
 		}
 		if err != nil {

@@ -20,7 +20,7 @@ import (
 )
 
 func newCanarySend(a *base.App) *cobra.Command {
-	var m metering.MeterFlags
+	m := metering.MeterFlags{Canaries: true}
 	var secret string
 	var beside metering.Attached
 	var every, timeout time.Duration
@@ -34,7 +34,10 @@ interval.
 If the meter usually sends evidence, give --evidence-key. Each signal then gets
 evidence like that of a recent measurement in number, type and size, or of the
 size of the file in --evidence. Its content is never a picture, but an encrypted
-mark that makes "lacre notice --key" withhold the notice.`,
+mark that makes "lacre notice --key" withhold the notice.
+
+Exit code with --strict: 0 all signals are recorded; 3 none was signed; 5 one is
+signed, but not known to be recorded.`,
 		Example: `  lacre canary send my-meter --secret secret.json
   lacre canary send my-meter --secret secret.json --every 20s --evidence-key HEX --timeout 1h`,
 		Args: base.Exactly(1),
@@ -89,6 +92,7 @@ mark that makes "lacre notice --key" withhold the notice.`,
 	c.Flags().StringVar(&secret, "secret", "", "secret `file` that \"lacre canary prepare\" wrote")
 	base.DurationVar(c.Flags(), &every, "every", 0, "mean time between two signals (default: none)")
 	base.DurationVar(c.Flags(), &timeout, "timeout", time.Minute, "how long to send, and to wait for the receipts")
+	m.StrictFlag(a, c)
 	return c
 }
 

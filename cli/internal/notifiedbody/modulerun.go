@@ -41,7 +41,8 @@ use. Include the longest recording that a meter can make.
 ` + base.RecordingForms + `
 
 Exit code: 0 every recording gave a value or a refusal that the schema defines;
-1 at least one did not. The lowest and the highest int64 are not values.`,
+1 at least one did not. The lowest and the highest int64 are not values. With
+--strict, a refusal also gives 1.`,
 		Example: `  lacre module run scale.wasm --schema scale.json --recording truck.csv --rate 100 --scale 1
   lacre module run speed --parameter "channel_spacing=2 m" --recording meter/testdata/example.csv --rate 1000 --json`,
 		Args: base.Exactly(1),
@@ -49,6 +50,7 @@ Exit code: 0 every recording gave a value or a refusal that the schema defines;
 	})
 	r.flags(c.Flags(), "recording of the instrument (repeat)", "rows per second of the recordings, in Hz")
 	a.Zone.Register(c.Flags(), base.ZoneOfTables)
+	a.StrictFlag(c)
 	base.RareExcept(c, "recording", "rate", "scale", "schema", "parameter", "json")
 	return c
 }
@@ -117,11 +119,15 @@ func runModule(ctx context.Context, a *base.App, r *moduleRun, file string) erro
 	}
 
 	var b strings.Builder
+	var result base.Result
 	wrong := false
 	for i := range explained {
 		one := &explained[i]
 		if why := invalidValue(schema, one.Result); why != "" {
 			one.Why = "the module gives " + why
+		}
+		if one.Code != "VALID" {
+			result.Unusable = one.Name + " gave no value"
 		}
 		b.WriteString(one.text(schema))
 		wrong = wrong || one.Why != ""
@@ -134,7 +140,10 @@ func runModule(ctx context.Context, a *base.App, r *moduleRun, file string) erro
 		ran.FuelLimit = fit.FuelLimit(results)
 		fmt.Fprintf(&b, "\nfor the approval: --fuel-limit %d\n", ran.FuelLimit)
 	}
-	return a.Conclude(ran, b.String(), base.RefutedIf(wrong))
+	if err := a.Print(ran, b.String()); err != nil {
+		return err
+	}
+	return a.Judge(&result, base.RefutedIf(wrong))
 }
 
 func (r *explainedResult) text(schema *approval.Schema) string {

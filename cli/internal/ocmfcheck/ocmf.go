@@ -1,7 +1,6 @@
 package ocmfcheck
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -37,7 +36,8 @@ A key included with a record proves only that the holder of that key signed it.
 Compare it with the key on the station's label, or pass the label's key with
 --public-key.
 
-Exit code: 0 if genuine; 1 if not genuine; 2 if undecidable.`,
+Exit code: 0 if genuine; 1 if not genuine; 2 if undecidable. With --strict,
+also 1 if a session has no energy value, and 2 if a session lacks a page.`,
 		Example: `  lacre ocmf verify record.xml
   lacre ocmf verify record.txt --public-key 3059301306072A8648CE3D02...
   lacre ocmf verify record.txt --public-key station.pem --json`,
@@ -52,11 +52,29 @@ Exit code: 0 if genuine; 1 if not genuine; 2 if undecidable.`,
 				return err
 			}
 			report := charging.Verify(records, public)
-			return cmp.Or(printReport(a, report), base.Exit(base.ExitOf(report.Verdict)))
+			if err := printReport(a, report); err != nil {
+				return err
+			}
+			return a.Judge(resultOf(report), base.ExitOf(report.Verdict))
 		},
 	})
 	chargingKeyFlag(c, &key)
+	a.StrictFlag(c)
 	return a.Summarising(c)
+}
+
+// resultOf returns what decides whether the energy in a report may be used.
+func resultOf(report *charging.Report) *base.Result {
+	result := new(base.Result)
+	for _, session := range report.Sessions {
+		if session.Refused != "" {
+			result.Unusable = "a session has no energy value: " + session.Refused
+		}
+	}
+	if len(report.Alone) > 0 {
+		result.Incomplete = "a session lacks a page"
+	}
+	return result
 }
 
 // printReport prints the whole report. At a terminal, it wraps the lines and paints the verdict.

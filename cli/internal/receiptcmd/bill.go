@@ -69,18 +69,35 @@ func verifyBill(ctx context.Context, a *base.App, file receiptcheck.File, o rece
 		a.Say(trustHint)
 	}
 
-	switch {
-	case todayErr != nil:
+	if todayErr != nil {
 		return base.Undecided(ctx, fmt.Errorf("the bill's status today is unknown: %w", todayErr))
-	case bill.Outcome == billfile.Complete && withDays && bill.ZoneDifference != nil:
-		return base.Exit(base.ExitUndecidable) // the output says why it has no days
-	case bill.Outcome == billfile.Complete:
-		return nil
-	case bill.Outcome == billfile.Forged, bill.Outcome == billfile.Contested && r.unchallenged:
-		return base.Exit(base.ExitRefuted)
-	default:
-		return base.Exit(base.ExitUndecidable)
 	}
+	lacksDays := withDays && bill.ZoneDifference != nil // the output says why
+	code := base.ExitUndecidable
+	switch {
+	case bill.Outcome == billfile.Forged:
+		code = base.ExitRefuted
+	case bill.Outcome == billfile.Complete && !lacksDays:
+		code = base.ExitOK
+	}
+	return a.Judge(resultOfBill(bill), code)
+}
+
+// resultOfBill returns what decides whether the amounts of a bill file may be used.
+func resultOfBill(bill *billfile.Verified) *base.Result {
+	result := new(base.Result)
+	why := "the bill file is " + string(bill.Outcome)
+	switch bill.Outcome {
+	case billfile.Forged, billfile.Contested:
+		result.Unusable = why
+	case billfile.Complete:
+		if bill.Bill.Assessment != nil {
+			result.Add("", bill.Bill.Assessment)
+		}
+	default:
+		result.Incomplete = why
+	}
+	return result
 }
 
 func warnOfBillZone(a *base.App, zone base.ZoneFlag) {
@@ -187,6 +204,7 @@ func (r *renewRun) assessBillToday(ctx context.Context, a *base.App, draft *rene
 	case bill.Outcome == billfile.Forged:
 		return refutation(bill.Problem, bill.BeyondEpoch)
 	case err != nil:
+		draft.todayErr = err
 		a.Say("warning: the bill's status today is unknown: %v", err)
 	case !reflect.DeepEqual(inFile.Sum, bill.Bill.Sum) || !reflect.DeepEqual(inFile.Against, bill.Bill.Against):
 		a.Say("warning: the file lacks later statements about these records, so an offline check will not show " +

@@ -52,7 +52,10 @@ proves it. Keep these files beside the receipt, where
 
 --witnessed also writes FILE.witnessed, which proves the same record against a
 checkpoint that witnesses cosigned. Check it with "lacre witness verify". The
-receipt itself is not affected.`,
+receipt itself is not affected.
+
+--json shows the values that the receipt claims, so it exits with 2 if --strict
+is set.`,
 		Example: `  lacre receipt get my-meter 1 --out receipt.tlog
   lacre receipt get my-meter/1/7QX3-M2PK-9ZRT-H4WD --out receipt.tlog
   lacre receipt get my-meter 1 --out receipt.tlog --witnessed http://feeder.example/checkpoint
@@ -71,13 +74,19 @@ receipt itself is not affected.`,
 				return err
 			}
 			warnOfWrongCode(a, check, got.text)
-			return writeReceipt(c.Context(), a, got, out)
+			if err := writeReceipt(c.Context(), a, got, out); err != nil || !a.JSON {
+				return err
+			}
+			unverified := &base.Result{Incomplete: `the values in the JSON are not verified; run "lacre receipt verify"`}
+			return a.Judge(unverified, base.ExitOK)
 		},
 	})
 	t.Flags(c)
 	c.Flags().StringVarP(&out, "out", "o", "", "`file` to write (default: stdout)")
 	c.Flags().StringVar(&witnessedAt, "witnessed", "",
 		"`URL` or file of a checkpoint cosigned by witnesses; also writes FILE.witnessed")
+	a.StrictFlag(c)
+	base.OnlyWith(c, "json", "strict")
 	return c
 }
 

@@ -50,9 +50,9 @@ them offline, fetch it again.
 "lacre receipt verify --authorities" then shows offline by when the record
 existed, and when to renew it again.
 
-Exit code: 0 if renewed, even if the value may not be used; 1 if the file is not
-genuine; 2 if it could not be checked or renewed, or was renewed without new
-time stamps because of a failure.`,
+Exit code: 0 if renewed; 1 if the file is not genuine; 2 if it could not be
+checked or renewed, or was renewed without new time stamps because of a failure.
+With --strict, 0 also means that the value may be used today.`,
 		Example: `  lacre receipt renew bundle
   lacre receipt renew case.zip --trust trust --timestamps https://radar.example --server ledger.example:7401 --spki HEX
   lacre receipt verify case.zip --trust trust --authorities authorities.pem`,
@@ -65,7 +65,7 @@ time stamps because of a failure.`,
 	base.TimestampsFlag(c.Flags(), &r.timestamps)
 	r.zone.Register(c.Flags(), "for the outcome's date (default: this computer's)")
 	base.IgnoredWith(c, "json", "zone")
-	return c
+	return a.StrictFlag(c)
 }
 
 // renewOutput is what "receipt renew --json" prints.
@@ -87,6 +87,19 @@ type renewalDraft struct {
 	content    []byte // to write to path
 	stampCount int    // the number of time stamps in the renewal file
 	stampErr   error  // why the new time stamps had to be left out
+	todayErr   error  // why the status today is unknown
+}
+
+// result returns what decides whether the renewed file's value may be used today.
+func (d *renewalDraft) result() *base.Result {
+	result := resultOf(d.checked)
+	if d.bill != nil {
+		result = resultOfBill(d.bill)
+	}
+	if d.todayErr != nil {
+		result.Incomplete = "the status today is unknown"
+	}
+	return result
 }
 
 // errNotGenuine marks the failures that refute a file. Other failures to fetch a renewal leave the file undecided.
@@ -150,7 +163,7 @@ func runRenew(ctx context.Context, a *base.App, r *renewRun, name string) error 
 	case draft.stampCount == 0:
 		a.Say("no time stamp contains this record yet; renew it again after the next one, usually within a day")
 	}
-	return nil
+	return a.Judge(draft.result(), base.ExitOK)
 }
 
 // exitNotRenewed attaches the exit code to err, which prevented the renewal of the file with the given name.
@@ -269,6 +282,7 @@ func (r *renewRun) assessToday(ctx context.Context, a *base.App, file receiptche
 	case checked.Verdict == receipt.Refuted:
 		return refutation(checked.Conclusion, checked.BeyondEpoch())
 	case x.todayErr != nil:
+		draft.todayErr = x.todayErr
 		a.Say("warning: the record's status today is unknown: %v", x.todayErr)
 	case !slices.EqualFunc(objectionsInFile, checked.Objections(), isSameObjection):
 		a.Say("warning: the file lacks later statements about this measurement, so an offline check will not show " +

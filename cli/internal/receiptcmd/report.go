@@ -76,10 +76,10 @@ Exit code: 0 if verified; 1 if refuted; 2 if undecidable.`,
 			}
 			a.SayTrust(&r.trust)
 			x.sayHints(a)
-			return x.exit(c.Context())
+			return x.exit(c.Context(), a)
 		},
 	}
-	r.flags(c)
+	r.flags(a, c)
 	casefile.LanguageFlag(c, &language)
 	c.Flags().StringVarP(&out, "out", "o", "", "`file` to write (default: stdout)")
 	c.Flags().BoolVar(&pack, "zip", false, "write a case file, which has the report and all the evidence")

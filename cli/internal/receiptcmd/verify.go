@@ -33,13 +33,12 @@ type receiptRun struct {
 	authorities      string
 	retirements      string
 	zone             base.ZoneFlag
-	unchallenged     bool
 	brief            bool // a summary will be printed, which has all notes and hints
 
 	moduleRead digest.Digest // of the module that readModule returned last
 }
 
-func (r *receiptRun) flags(c *cobra.Command) {
+func (r *receiptRun) flags(a *base.App, c *cobra.Command) {
 	r.trust.Flags(c)
 	r.today.flags(c)
 	c.Flags().StringVar(&r.module, "module", "",
@@ -49,8 +48,9 @@ func (r *receiptRun) flags(c *cobra.Command) {
 	c.Flags().StringVar(&r.retirements, "retirements", "",
 		"the network's retirements `file`, with which a time stamp can settle replaced signers")
 	r.zone.Register(c.Flags(), "for the outcome's date and the report's times (default: this computer's)")
-	c.Flags().BoolVar(&r.unchallenged, "require-unchallenged", false,
+	c.Flags().BoolVar(&a.RequireUnchallenged, "require-unchallenged", false,
 		"exit with 1 unless the outcome is unchallenged, or with 2 if it is unknown")
+	a.StrictFlag(c)
 	base.Rare(c, "approval", "retirements")
 }
 
@@ -74,8 +74,8 @@ is neither in the bundle nor built into this program.
 
 The first line of output states whether the value may be used and, if not, why.
 The verdict and the exit code only indicate whether the record is genuine,
-unless you give --require-unchallenged. At a terminal, the checks that passed
-are only counted; --details lists them.
+unless you give --strict or --require-unchallenged. At a terminal, the checks
+that passed are only counted; --details lists them.
 
 Without --trust or LACRE_TRUST, the trust bundle is that of the directory that
 --network or LACRE_NETWORK names. No other directory is trusted by default.
@@ -114,7 +114,7 @@ or a program changed the file's line endings.`,
 			return runVerify(c.Context(), a, args[0], &r, true)
 		},
 	})
-	r.flags(c)
+	r.flags(a, c)
 	base.IgnoredWith(c, "json", "zone")
 	return a.Summarising(c)
 }
@@ -144,7 +144,7 @@ Exit code: 0 if verified; 1 if refuted; 2 if undecidable.`,
 			return runVerify(c.Context(), a, args[0], &r, false)
 		},
 	})
-	r.flags(c)
+	r.flags(a, c)
 	base.IgnoredWith(c, "json", "zone")
 	return c
 }
@@ -195,7 +195,7 @@ func runVerify(ctx context.Context, a *base.App, name string, r *receiptRun, ste
 	if r.brief {
 		summary := x.summarise(r.zone.Display())
 		a.NameTrust(&summary, &r.trust)
-		return cmp.Or(a.PrintSummary(summary), x.exit(ctx))
+		return cmp.Or(a.PrintSummary(summary), x.exit(ctx, a))
 	}
 	if !steps {
 		x.Steps = []receipt.Step{}
@@ -206,7 +206,7 @@ func runVerify(ctx context.Context, a *base.App, name string, r *receiptRun, ste
 	}
 	a.SayTrust(&r.trust)
 	x.sayHints(a)
-	return x.exit(ctx)
+	return x.exit(ctx, a)
 }
 
 // fitReport wraps the long lines of a report at a terminal, unless the user gave --details.
@@ -383,21 +383,19 @@ func (x *examination) sayHints(a *base.App) {
 }
 
 // exit returns the exit status for the verdict.
-func (x *examination) exit(ctx context.Context) error {
+func (x *examination) exit(ctx context.Context, a *base.App) error {
 	if x.todayErr != nil {
 		return base.Undecided(ctx, fmt.Errorf("the receipt is verified, but its status today is unknown: %w",
 			x.todayErr))
 	}
-	outcome := x.Assessment.Outcome
-	switch {
-	case !x.run.unchallenged, x.Verdict != receipt.Verified:
-		return base.Exit(base.ExitOf(x.Verdict))
-	case outcome == receipt.OutcomeUnchallenged && x.Assessment.Use != receipt.NoValue:
-		return base.Exit(base.ExitOf(x.Verdict))
-	case outcome == receipt.OutcomeUnchallenged, outcome == receipt.OutcomeUnknown:
-		return base.Exit(base.ExitUndecidable)
-	}
-	return base.Exit(base.ExitRefuted)
+	return a.Judge(resultOf(x.checked), base.ExitOf(x.Verdict))
+}
+
+// resultOf returns what decides whether the value of a receipt or a bundle may be used.
+func resultOf(checked *receiptfile.Verified) *base.Result {
+	result := &base.Result{NotRecomputed: casefile.WhyNotRecomputed(checked)}
+	result.Add("", new(checked.Assessment()))
+	return result
 }
 
 // text formats the verification steps, the measurement, and what is and is not proven. Anything unverified is marked

@@ -1,0 +1,152 @@
+package base
+
+// This file maps a result to the exit codes of --strict and --require-unchallenged. See "Strict exit codes" in
+// docs/reference/commands.md.
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lacre-metrology/lacre/core/receipt"
+)
+
+// StrictVariable is the environment variable that supplies the default of --strict.
+const StrictVariable = "LACRE_STRICT"
+
+// StrictFlag adds --strict to a command that passes its result to [App.Judge].
+func (a *App) StrictFlag(c *cobra.Command) *cobra.Command {
+	const usage = "exit with 0 only if the result is usable and complete; 1 means no, 2 unknown"
+	a.declareStrict(c, usage)
+	return c
+}
+
+// AlwaysStrict adds --strict to a command whose exit code is already its verdict.
+func (a *App) AlwaysStrict(c *cobra.Command) {
+	a.declareStrict(c, "changes nothing, because the exit code is always the verdict")
+}
+
+func (a *App) declareStrict(c *cobra.Command, usage string) {
+	c.Flags().BoolVar(&a.Strict, "strict", false, usage+" (default: $"+StrictVariable+")")
+	annotate(c, VariableKey, StrictVariable, []string{"strict"})
+	Rare(c, "strict")
+}
+
+// applyStrictVariable sets --strict from the environment, if the command has that flag and the user did not give it.
+func (a *App) applyStrictVariable(c *cobra.Command) error {
+	f := c.Flags().Lookup("strict")
+	if f == nil || f.Changed || f.Annotations[VariableKey] == nil {
+		return nil
+	}
+	switch value := os.Getenv(StrictVariable); value {
+	case "1", "true":
+		a.Strict = true
+	case "", "0", "false":
+	default:
+		return Usage("%s is %.40q; want 1 or 0", StrictVariable, value)
+	}
+	return nil
+}
+
+// A Result holds the facts that decide whether a command's output may be used. Each text is empty or gives a reason.
+type Result struct {
+	Unusable      string // why the answer is no, whatever the assessments are
+	Incomplete    string // why a part of the period or of the answer may be missing
+	NotRecomputed string // why a result was not recomputed, although its raw vector exists
+
+	values []assessedValue // the oldest assessment of each pair of outcome and use
+}
+
+// An assessedValue is an assessment, with the name of its measurement or bill for messages.
+type assessedValue struct {
+	receipt.Assessment
+	subject string
+}
+
+// Add adds the assessment of a value. subject names the value, and is empty if there is no other.
+func (r *Result) Add(subject string, a *receipt.Assessment) {
+	i := slices.IndexFunc(r.values, func(v assessedValue) bool { return v.Outcome == a.Outcome && v.Use == a.Use })
+	switch {
+	case i < 0:
+		r.values = append(r.values, assessedValue{*a, subject})
+	case isEarlier(a.AsOf, r.values[i].AsOf):
+		r.values[i] = assessedValue{*a, subject}
+	}
+}
+
+// AddRow is like Add for a row of a list, where refusals and canaries do not count.
+func (r *Result) AddRow(meter string, counter uint64, a *receipt.Assessment) {
+	if !a.Applies(receipt.OutcomeRefused) && !a.Applies(receipt.OutcomeCanary) {
+		r.Add(fmt.Sprintf("meter %s, counter %d", meter, counter), a)
+	}
+}
+
+// isEarlier reports whether a and b are RFC 3339 times, and a is the earlier one.
+func isEarlier(a, b string) bool {
+	first, firstErr := time.Parse(time.RFC3339Nano, a)
+	second, secondErr := time.Parse(time.RFC3339Nano, b)
+	return firstErr == nil && secondErr == nil && first.Before(second)
+}
+
+// exitCode returns 0 if the result is usable, 1 if it is not, and 2 if that is unknown, with the reason. A definite no
+// takes precedence. Unless strict is set, the codes are those that --require-unchallenged was released with.
+func (r *Result) exitCode(strict bool) (code int, why string) {
+	if r.Unusable != "" {
+		return ExitRefuted, r.Unusable
+	}
+	for _, v := range r.values {
+		switch {
+		case v.Outcome == receipt.OutcomeUnknown, v.Outcome == receipt.OutcomeUncheckable:
+			code, why = ExitUndecidable, v.explain(v.Headline)
+		case v.Outcome != receipt.OutcomeUnchallenged:
+			return ExitRefuted, v.explain(v.Headline)
+		case v.Use == receipt.CertifiedValue:
+		case strict:
+			return ExitRefuted, v.explain(fmt.Sprintf("there is no value to use; the caveats are %v", v.Caveats))
+		default:
+			code, why = ExitUndecidable, v.explain("there is no value to use")
+		}
+	}
+	switch {
+	case code != ExitOK:
+		return code, why
+	case r.Incomplete != "":
+		return ExitUndecidable, r.Incomplete
+	case r.NotRecomputed != "" && strict:
+		return ExitUndecidable, r.NotRecomputed
+	}
+	return ExitOK, ""
+}
+
+func (v *assessedValue) explain(why string) string {
+	if v.subject == "" {
+		return why
+	}
+	return v.subject + ": " + why
+}
+
+// Judge returns the exit status of a command that has printed r. usual is the command's exit code without --strict and
+// --require-unchallenged, which never turn a failure into a success.
+func (a *App) Judge(r *Result, usual int) error {
+	if !a.Strict && !a.RequireUnchallenged {
+		return Exit(usual)
+	}
+	code, why := r.exitCode(a.Strict)
+	switch {
+	case usual != ExitOK && usual != ExitUndecidable:
+		return Exit(usual)
+	case code == ExitOK:
+		if a.Strict && usual == ExitOK && len(r.values) > 0 {
+			a.Say("usable as of %s", r.values[0].AsOf) // all other pairs of outcome and use have another code
+		}
+		return Exit(usual)
+	case !a.Strict:
+		return Exit(code)
+	case code == ExitRefuted:
+		return &ExitError{Code: code, Err: fmt.Errorf("not usable: %s", why)}
+	}
+	return &ExitError{Code: code, Err: fmt.Errorf("not known to be usable: %s", why)}
+}

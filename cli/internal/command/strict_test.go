@@ -1,0 +1,138 @@
+package command
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lacre-metrology/lacre/cli/internal/base"
+)
+
+// judgingCommands show a value or a sum, sign samples, or may leave results unchecked. They call base.App.Judge, or
+// have their own codes for samples that are not delivered.
+var judgingCommands = []string{
+	"affected", "audit", "audit report", "bundle list", "bundle show", "bundle verify", "canary send",
+	"meter bill", "meter heartbeat", "meter measurements", "meter send", "meter simulate", "module run", "notice",
+	"ocmf import", "ocmf verify",
+	"receipt get", "receipt list", "receipt renew", "receipt report", "receipt show", "receipt verify",
+}
+
+// plainCommands show no measured value and no sum of such values. Their purpose is not a verdict on a check.
+var plainCommands = []string{
+	"account list", "approval doubt", "approval draft", "approval export", "approval list", "approval merge",
+	"approval pending", "approval redraft", "approval show", "approval sign", "approval status", "approval submit",
+	"attack list", "attack show", "bench", "bench age", "bench audit", "bench endorsers", "bench feed",
+	"bench grid", "bench overload", "bench plan", "bench table", "bundle get", "canary prepare",
+	"certificate issue", "certificate list", "certificate new-ca", "certificate show", "config example",
+	"config list", "config show", "counterproof", "daily list", "daily outliers", "daily write", "dev", "dev kill",
+	"dev node", "dev start", "events", "events list", "evidence erase", "evidence get", "evidence key",
+	"evidence put", "evidence reader", "init", "key backup", "key new", "key show", "key uses", "ledger backup",
+	"ledger info", "ledger join", "ledger restore", "man", "meter batch", "meter challenge", "meter correct",
+	"meter doubt", "meter enrol", "meter history", "meter keygen", "meter list", "meter outbox", "meter parameters",
+	"meter register", "meter rollover", "meter show", "meter status", "module export", "module get",
+	"module install", "module list", "module lower", "module new", "module show", "network assemble",
+	"network backup", "network change draft", "network change show", "network change sign", "network change submit",
+	"network draft", "network expire draft", "network expire list", "network learn", "network list",
+	"network restore", "network show", "network sign", "network sync", "network wait", "node list", "node new",
+	"node register", "node renew-tls", "node revoke", "node show", "ocmf key", "ocmf simulate", "ocmf stations",
+	"office", "receipt code", "recovery apply", "recovery draft", "recovery lock", "responsibility claim",
+	"responsibility list", "responsibility show", "responsibility surveillance", "responsibility transfer",
+	"statement merge", "statement pending", "statement redraft", "statement show", "statement sign",
+	"statement submit", "table consider", "table draft", "table list", "table show", "trust replace", "trust show",
+	"trust update", "version", "witness feed", "witness key", "witness list",
+}
+
+// actions returns the commands below c that do more than print help, by their path without "lacre".
+func actions(c *cobra.Command) map[string]*cobra.Command {
+	found := map[string]*cobra.Command{}
+	for _, child := range c.Commands() {
+		isGroup := child.HasSubCommands() && child.Flags().Lookup("json") == nil && child.Example == ""
+		if child.Runnable() && !isGroup {
+			found[strings.TrimPrefix(child.CommandPath(), "lacre ")] = child
+		}
+		maps.Copy(found, actions(child))
+	}
+	return found
+}
+
+func TestEveryCommandHasDecidedOnStrict(t *testing.T) {
+	commands := actions(Tree())
+	decided := slices.Concat(judgingCommands, verdictCommands, plainCommands)
+	for i, path := range decided {
+		if commands[path] == nil || slices.Contains(decided[:i], path) {
+			t.Errorf("%q is not a command, or is listed twice", path)
+		}
+	}
+	for _, path := range slices.Sorted(maps.Keys(commands)) {
+		if !slices.Contains(decided, path) {
+			t.Errorf("%q has not decided on --strict: add it to judgingCommands, verdictCommands or plainCommands", path)
+		}
+		hasFlag := !commands[path].Flags().Lookup("strict").Hidden
+		if want := !slices.Contains(plainCommands, path); hasFlag != want && slices.Contains(decided, path) {
+			t.Errorf("%q offers --strict: %t, want %t; see base.App.StrictFlag", path, hasFlag, want)
+		}
+	}
+}
+
+// The variable sets the flag of every command that offers it, and no other command reads it.
+func TestStrictVariable(t *testing.T) {
+	app := new(base.App)
+	for path, c := range actions(newRoot(app)) {
+		offered := !slices.Contains(plainCommands, path)
+		for value, want := range map[string]bool{"": false, "0": false, "false": false, "1": true, "true": true} {
+			app.Strict = false
+			t.Setenv(base.StrictVariable, value)
+			if err := app.ApplyEnvironment(c); err != nil || app.Strict != (want && offered) {
+				t.Errorf("%s with %q: strict is %t: %v", path, value, app.Strict, err)
+			}
+		}
+		t.Setenv(base.StrictVariable, "yes")
+		err := app.ApplyEnvironment(c)
+		if (err != nil) != offered || offered && err.Error() != `LACRE_STRICT is "yes"; want 1 or 0` {
+			t.Errorf("%s with a bad value: %v", path, err)
+		}
+	}
+}
+
+func TestStrictExitCodesOfFiles(t *testing.T) {
+	const data = "../../../audit/receiptpage/testdata/"
+	content, err := os.ReadFile(data + "plain.bundle")
+	if err != nil {
+		t.Fatal(err)
+	}
+	alone := write(t, filepath.Join(t.TempDir(), "alone"), content)
+	for _, test := range []struct {
+		file                        string
+		usual, unchallenged, strict int
+	}{
+		{data + "plain.bundle", 0, 0, 0},
+		{data + "plain.bundle.standing", 0, 0, 0}, // it has no raw vector, so nothing could be recomputed
+		{alone, 0, 2, 2},
+		{data + "refused.bundle", 0, 1, 1},
+		{data + "late.bundle", 0, 1, 1},
+		{data + "canary.bundle", 0, 1, 1},
+		{data + "doubted.bundle", 0, 1, 1},
+		{data + "corrected.bundle", 0, 1, 1},
+	} {
+		for _, command := range []string{"receipt verify", "receipt report"} {
+			exits := func(want int, flags ...string) {
+				t.Helper()
+				args := slices.Concat(strings.Fields(command), []string{test.file, "--trust", data + "trust"}, flags)
+				if code, _, stderr := lacre(args...); code != want {
+					t.Errorf("%s: exit code %d, want %d: %s", args, code, want, stderr)
+				}
+			}
+			t.Setenv(base.StrictVariable, "")
+			exits(test.usual)
+			exits(test.unchallenged, "--require-unchallenged")
+			t.Setenv(base.StrictVariable, "1")
+			exits(test.strict)
+			exits(test.usual, "--strict=false")
+		}
+	}
+}
