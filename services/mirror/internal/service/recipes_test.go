@@ -166,6 +166,44 @@ func TestRecipes(t *testing.T) {
 	})
 }
 
+// Every meter either gets a ticket for a speeding vehicle, or is listed as one that the job cannot serve.
+func TestTheJobServesOrListsEveryMeter(t *testing.T) {
+	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
+		queries := recipes(t)
+		w := newWorld(t, db, statetest.Options{})
+		w.config.Meters = []string{"served", "own", "coarse", "no-table", "early"}
+		w.register("km 41", "served", "excluded")
+		w.pass(1, 120, "served", "excluded")
+		w.Do(func(n *statetest.Network) {
+			speeding := func(n *statetest.Network, m *statetest.Meter, values ...int64) {
+				submit(n, passage{m.Capture(), abi.CodeValid, values})
+			}
+			later := n.Table("later")
+			later.ValidFromUnixNano += day * second
+			n.Accept(n.Sign(later, statetest.Body()))
+			speeding(n, register(n, "early", "km 41", "later"), 120_000, 4200, 1)
+			speeding(n, register(n, "no-table", "km 41", ""), 120_000, 4200, 1)
+			own := another(n, "doppler", []approval.Field{{Name: "speed", Unit: "km/h", Scale: -3}})
+			speeding(own, register(own, "own", "km 41", "br"), 120_000)
+			coarse := another(n, "speed", []approval.Field{{Name: "speed", Unit: "km/h", Scale: -1}})
+			speeding(coarse, register(coarse, "coarse", "km 41", "br"), 1200)
+		})
+		w.start().sync()
+		db.Do(queries["setup"])
+		db.Do(queries["poll"])
+		db.Want("SELECT meter FROM tickets", "served")
+		db.Want(queries["uncovered"],
+			"coarse|km 41|the module does not measure in steps of 0.001 km/h",
+			"early|km 41|its newest value has no use",
+			"excluded|km 41|the setting meters excludes it",
+			"no-table|km 41|no national table",
+			"own|km 41|the job does not read the module doppler")
+		db.Want("SELECT meter, outcome, use FROM measurements WHERE meter <> 'coarse' ORDER BY meter",
+			"early|unchallenged|none", "no-table|unchallenged|certified", "own|unchallenged|certified",
+			"served|unchallenged|certified")
+	})
+}
+
 // If a statement of the ticket job fails, the page's sqlite3 command must not commit the cursor. The command must
 // also leave checkpoints to the mirror.
 func TestShellStopsAtAnError(t *testing.T) {
