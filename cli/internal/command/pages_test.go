@@ -71,8 +71,7 @@ func TestExitCodesPage(t *testing.T) {
 	for heading, codes := range map[string][]int{
 		"Exit codes of the services": services,
 		"Exit codes of `lacre`": {base.ExitOK, base.ExitRefuted, base.ExitUndecidable, base.ExitFailed, base.ExitDataLoss,
-			base.ExitUsage,
-			base.ExitInterrupted},
+			base.ExitUndelivered, base.ExitUsage, base.ExitInterrupted},
 	} {
 		var got, want []string
 		for _, row := range rows(section(t, operatingPage, heading)) {
