@@ -53,19 +53,17 @@ func (s *Schema) WhyInvalid(result abi.Output) string {
 func (s *Schema) WhyPeriodUnreadable() string {
 	var start, end string
 	for _, f := range s.Values {
-		if f.Unit != schema.UnixTime {
-			continue
-		}
-		switch f.Name {
-		case schema.BegunAt, schema.StartsAt:
+		isStart := f.Name == schema.BegunAt || f.Name == schema.StartsAt
+		isEnd := f.Name == schema.EndedAt || f.Name == schema.EndsAt
+		switch {
+		case !isStart && !isEnd:
+		case !strings.Contains(f.Unit, " since "): // an offset within the recording, not a time
+		case f.Unit != schema.UnixTime, f.Scale != 0:
+			return f.Name + " is not in whole seconds since 1970"
+		case isStart:
 			start = f.Name
-		case schema.EndedAt, schema.EndsAt:
-			end = f.Name
 		default:
-			continue
-		}
-		if f.Scale != 0 {
-			return fmt.Sprintf("%s has the scale %d, but a period must be in whole seconds", f.Name, f.Scale)
+			end = f.Name
 		}
 	}
 	if (start == "") != (end == "") {

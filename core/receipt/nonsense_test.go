@@ -80,6 +80,9 @@ func TestAnImpossibleResultIsARefusal(t *testing.T) {
 		{"half a period", []approval.Field{speedField, timeField(schema.BegunAt, 0)}, []int64{90_000, 0}, true},
 		{"milliseconds", []approval.Field{speedField, timeField(schema.BegunAt, 0), timeField(schema.EndedAt, -3)},
 			[]int64{90_000, 0, 0}, true},
+		{"another unit", []approval.Field{speedField, {Name: schema.BegunAt, Unit: "ms since 1970"},
+			{Name: schema.EndedAt, Unit: "ms since 1970"}}, []int64{90_000, 0, 0}, true},
+		{"an offset", []approval.Field{speedField, {Name: schema.BegunAt, Unit: "ms"}}, []int64{90_000, 0}, false},
 		{"another time", []approval.Field{speedField, timeField("seen_at", -3)}, []int64{90_000, 0}, false},
 	} {
 		for _, r := range []receipt.Reading{

@@ -45,9 +45,9 @@ class Result(NamedTuple):
                 return "%s is the lowest or highest integer" % field["name"]
             if value < 0 and field["name"].endswith(UNCERTAINTY):
                 return "%s is negative" % field["name"]
-        times = [field for field in self.fields if field["unit"] == UNIX_TIME and field["name"] in STARTS + ENDS]
-        if any(field["scale"] for field in times):
-            return "its period is not in whole seconds"
+        times = [field for field in self.fields if " since " in field["unit"] and field["name"] in STARTS + ENDS]
+        if any(field["scale"] or field["unit"] != UNIX_TIME for field in times):
+            return "its period is not in whole seconds since 1970"
         if any(field["name"] in STARTS for field in times) != any(field["name"] in ENDS for field in times):
             return "its period lacks a start or an end"
         return ""

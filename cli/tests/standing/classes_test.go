@@ -20,7 +20,8 @@ func resultClasses() []string {
 		"a coarser uncertainty", "a finer uncertainty", "an uncertainty in another unit",
 		"a converted uncertainty on the last step", "a converted uncertainty one step beyond",
 	}
-	classes := append(slices.Clone(both), "a time in another scale", "half a period", "a period", "an unusable period",
+	classes := append(slices.Clone(both), "a time in another scale", "a time in another unit",
+		"half a period", "a period", "an unusable period",
 		"the table's highest value", "a table for another name", "a table for another unit",
 		"a dimensionless uncertainty", "an inconvertible uncertainty, error only stated",
 		"a converted uncertainty equal to the error", "a conversion that overflows",

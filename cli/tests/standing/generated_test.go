@@ -152,6 +152,9 @@ func (d dice) times() []schema.Field {
 	case 4: // these are no times at all
 		fields[0].Unit = "s"
 		fields[1].Unit = "s"
+	case 5:
+		fields[0].Unit = oneOf(d, "ms since 1970", "s since 2000")
+		fields[1].Unit = fields[0].Unit
 	}
 	return fields
 }

@@ -94,6 +94,8 @@ func (o output) defect() string {
 			return "a negative uncertainty"
 		case f.Scale != 0 && (isStart(f) || isEnd(f)):
 			return "a time in another scale"
+		case f.Unit != schema.UnixTime && (isStart(f) || isEnd(f)):
+			return "a time in another unit"
 		}
 		starts = starts || isStart(f)
 		ends = ends || isEnd(f)
@@ -105,11 +107,11 @@ func (o output) defect() string {
 }
 
 func isStart(f schema.Field) bool {
-	return f.Unit == schema.UnixTime && slices.Contains([]string{"begun_at", "starts_at"}, f.Name)
+	return strings.Contains(f.Unit, " since ") && slices.Contains([]string{"begun_at", "starts_at"}, f.Name)
 }
 
 func isEnd(f schema.Field) bool {
-	return f.Unit == schema.UnixTime && slices.Contains([]string{"ended_at", "ends_at"}, f.Name)
+	return strings.Contains(f.Unit, " since ") && slices.Contains([]string{"ended_at", "ends_at"}, f.Name)
 }
 
 // index returns the position of the value with a name, or -1.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
+	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/core/approval"
 )
 
@@ -65,8 +66,9 @@ func WhyInvalid(s *approval.Schema, values []int64) string {
 // SchemaFault returns why a module with this schema must not be approved, with the remedy, or "". It also rejects an
 // uncertainty that readers can convert, because verifiers up to release 0.6.0 ignore such an uncertainty.
 func SchemaFault(s *approval.Schema) string {
-	if why := s.WhyPeriodUnreadable(); why != "" {
-		return why + ", so no result would have a value to use: state both ends with the scale 0, or rename the value"
+	if why := periodFault(s); why != "" {
+		return fmt.Sprintf("%s: state both ends of a period in %q with the scale 0, or rename the value", why,
+			schema.UnixTime)
 	}
 	stated := false
 	for _, u := range s.Values {
@@ -89,4 +91,16 @@ func SchemaFault(s *approval.Schema) string {
 			"(k = 2) as %s%s", s.Values[i].Name, s.Values[0].Name, approval.UncertaintySuffix)
 	}
 	return ""
+}
+
+// periodFault is like WhyPeriodUnreadable, but reserves the names of a period's ends. Readers ignore such a value in a
+// unit such as "s", although its author may have meant a time.
+func periodFault(s *approval.Schema) string {
+	ends := []string{schema.BegunAt, schema.StartsAt, schema.EndedAt, schema.EndsAt}
+	for _, f := range s.Values {
+		if slices.Contains(ends, f.Name) && f.Unit != schema.UnixTime {
+			return f.Name + " is not in whole seconds since 1970"
+		}
+	}
+	return s.WhyPeriodUnreadable()
 }

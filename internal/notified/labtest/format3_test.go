@@ -35,6 +35,7 @@ func TestRulesOfTheThirdFormat(t *testing.T) {
 		{"misspelt", approval.Field{Name: "volum" + approval.UncertaintySuffix, Unit: "L"}, 1, "of no value"},
 		{"another name", approval.Field{Name: "uncertainty", Unit: "L"}, 1, "as " + uncertainty},
 		{"half a period", approval.Field{Name: schema.BegunAt, Unit: schema.UnixTime}, 1, "only one end"},
+		{"a time without an epoch", approval.Field{Name: schema.BegunAt, Unit: "s"}, 1, "seconds since 1970"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			test := newTest(t, nil, "a,100\n")
