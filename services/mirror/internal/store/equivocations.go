@@ -20,7 +20,7 @@ import (
 
 // isSingle selects the rows of objections that name one measurement. They outlast that measurement's row.
 const isSingle = "(effect = 'canary' OR reason = '" + string(receipt.MeterEquivocated) +
-	"' AND until_ns - from_ns = 1)"
+	"' AND from_ns = until_ns - 1)"
 
 // loadEquivocations reads the stored equivocations.
 func (s *Store) loadEquivocations(ctx context.Context) error {
