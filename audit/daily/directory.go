@@ -116,7 +116,7 @@ func (d Directory) ofDay(day string, pathOf func(string, bool) string, format st
 
 // laterFormats lists the later versions of each format, by its first version.
 var laterFormats = map[string][]string{
-	AssessmentsFormat: {AssessmentsFormat2},
+	AssessmentsFormat: {AssessmentsFormat2, AssessmentsFormat3},
 	InspectionsFormat: {InspectionsFormat2},
 	MeterFormat:       {MeterFormat2},
 	OutliersFormat:    {OutliersFormat2, OutliersFormat3},

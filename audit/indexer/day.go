@@ -79,6 +79,7 @@ type meterDay struct {
 	disputed                uint64
 	odd                     map[string]uint64 // disputes, by outvoted organisation
 	counters                spans
+	firstRecord             uint64 // the index of the first measurement; 0 if there is none
 	tally                   objections.Tally
 	singles                 []single // may have duplicates
 	hours                   [24]daily.Hour

@@ -110,8 +110,16 @@ func (r *run) finish(d *day, provisional bool) (*Day, error) {
 	}
 
 	var err error
-	if out.Assessments, out.released, err = r.assess(d, head); err != nil {
+	var version1 *daily.Assessments
+	if out.Assessments, version1, err = r.assess(d, head); err != nil {
 		return nil, err
+	}
+	out.released = []*daily.Assessments{version1, new(*out.Assessments)} // a copy, which gets no equivocations
+	out.firstRecords = map[string]uint64{}
+	for id, m := range d.meters {
+		if m.firstRecord != 0 {
+			out.firstRecords[id] = m.firstRecord
+		}
 	}
 	if out.inspection, err = r.inspect(view, d, s); err != nil {
 		return nil, err

@@ -15,6 +15,7 @@
 package indexer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,10 +69,11 @@ type Day struct {
 	Meters  []*daily.Meter // in the order of Summary.Meters
 	Kept    []byte         // resume state for the next day; nil for a provisional day
 
-	Assessments *daily.Assessments
-	released    *daily.Assessments // as an earlier release wrote them
-	inspection  *inspectionInput
-	version1    map[string]version1Counts // by meter
+	Assessments  *daily.Assessments
+	released     []*daily.Assessments // as earlier releases wrote them
+	firstRecords map[string]uint64    // the index of each meter's first measurement
+	inspection   *inspectionInput
+	version1     map[string]version1Counts // by meter
 }
 
 // Read calls the callback with each requested day once it is closed, in order, and then with the provisional days. It
@@ -335,6 +337,9 @@ func (r *run) emitClosed(ctx context.Context) error {
 			return err
 		}
 		d := r.waiting[0]
+		if err := r.addEquivocations(ctx, d.Day, d.closedBy.Size); err != nil {
+			return err
+		}
 		if err := r.take(d.Day); err != nil {
 			return &refusedError{err}
 		}
@@ -370,16 +375,19 @@ func (r *run) provisional(ctx context.Context) error {
 	if err := r.requireConfirmed(ctx); err != nil {
 		return err
 	}
-	r.told = s.Head().Height + 1
 	for number := max(r.closed+1, r.from); number <= dayOf(s.Head().BlockTimeUnixNano) && number < r.until; number++ {
 		d, err := r.finish(r.day(number), true)
-		if err == nil {
-			err = r.take(d)
-		}
 		if err != nil {
 			return &refusedError{err}
 		}
+		if err := r.addEquivocations(ctx, d, s.Head().Size); err != nil {
+			return err
+		}
+		if err := r.take(d); err != nil {
+			return &refusedError{err}
+		}
 	}
+	r.told = s.Head().Height + 1
 	return nil
 }
 
@@ -413,6 +421,7 @@ func (r *run) measurements(b *block, first uint64, today int64) error {
 			counted := r.day(number).meter(m.meter)
 			counted.take(m, by, organisations[m.set])
 			c := receipt.Case{Index: first + uint64(m.leaf), Captured: m.captured}
+			counted.firstRecord = cmp.Or(counted.firstRecord, c.Index)
 			if err := counted.tally.Add(r.known, m.meter, m.Kind, c); err != nil {
 				return err
 			}

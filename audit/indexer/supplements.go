@@ -2,11 +2,11 @@ package indexer
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/lacre-metrology/lacre/audit/daily"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -17,7 +17,7 @@ import (
 type supplement struct {
 	name     string
 	content  []byte
-	released []byte // what an earlier release wrote instead, which is accepted too; may be nil
+	released [][]byte // what earlier releases wrote instead, which is accepted too
 }
 
 // supplements returns a day's assessments and inspections.
@@ -28,9 +28,11 @@ func (d *Directory) supplements(day *Day) (list []supplement, err error) {
 		if err != nil {
 			return nil, err
 		}
-		released, err := daily.Encode(cmp.Or(day.released, day.Assessments))
-		if err != nil {
-			return nil, err
+		released := make([][]byte, len(day.released))
+		for i, earlier := range day.released {
+			if released[i], err = daily.Encode(earlier); err != nil {
+				return nil, err
+			}
 		}
 		list = append(list, supplement{daily.AssessmentsPath(s.Day, s.Provisional), content, released})
 	}
@@ -99,7 +101,11 @@ func (d *Directory) differs(s supplement) (bool, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
-	return err == nil && !bytes.Equal(found, s.content) && (s.released == nil || !bytes.Equal(found, s.released)), err
+	if err != nil {
+		return false, err
+	}
+	isFound := func(content []byte) bool { return bytes.Equal(found, content) }
+	return !isFound(s.content) && !slices.ContainsFunc(s.released, isFound), nil
 }
 
 // without lists the closed days that lack the supplement with the given path.
