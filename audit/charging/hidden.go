@@ -53,7 +53,8 @@ func (p *planner) isOvertakenAcrossRestart(pg *page) bool {
 	}
 	contradictsNumber := func(e *account.Entry) bool {
 		endedAt := e.End().Time
-		if e.IsFiscal() || endedAt == 0 {
+		hasWorseClock := !e.Version1 && e.End().Clock < pg.End().Clock // version 1.0.0 does not report its state
+		if e.IsFiscal() || endedAt == 0 || hasWorseClock {
 			return false
 		}
 		if endedAt < at {
@@ -61,19 +62,50 @@ func (p *planner) isOvertakenAcrossRestart(pg *page) bool {
 		}
 		return endedAt > at && e.LastPage() < pg.FirstPage()
 	}
-	return slices.ContainsFunc(p.ledger.entries, contradictsNumber) ||
-		slices.ContainsFunc(p.plannedEntries, contradictsNumber)
+	entries := slices.Concat(p.ledger.entries, p.plannedEntries)
+	return slices.ContainsFunc(entries, contradictsNumber) && !pg.fitsGap(entries)
+}
+
+// fitsGap reports whether no entry has the page's number, and the entries with the nearest numbers enclose its time. A
+// bill then reports the gap at that time, even if a wrong clock elsewhere looks like a restart.
+func (p *page) fitsGap(entries []*account.Entry) bool {
+	var below, above *account.Entry
+	for _, e := range entries {
+		switch {
+		case e.IsFiscal():
+		case e.LastPage() < p.FirstPage():
+			if below == nil || e.LastPage() > below.LastPage() {
+				below = e
+			}
+		case e.FirstPage() > p.FirstPage():
+			if above == nil || e.FirstPage() < above.FirstPage() {
+				above = e
+			}
+		default:
+			return false
+		}
+	}
+	followsBelow := below == nil || below.End().Time <= p.End().Time
+	return followsBelow && above != nil && p.End().Time <= above.End().Time
 }
 
 // recordPages imports each new page of r by itself, so that bills notice it. The whole session later supersedes those
 // measurements.
 func (p *planner) recordPages(r *run) {
 	for _, pg := range r.pages {
+		p.hiddenPages[pg.FirstPage()] = append(p.hiddenPages[pg.FirstPage()], pg)
 		if !p.recognisePage(pg) {
 			alone := &run{pages: []*page{pg}, result: resultOf([]*Record{pg.record})}
 			p.addImport(p.measurementOf(alone))
 		}
 	}
+}
+
+// isOfWaitingPage reports whether e is the measurement of a single page that still waits for its session. The next page
+// must then wait too.
+func (p *planner) isOfWaitingPage(e *account.Entry) bool {
+	isOwn := func(pg *page) bool { return pg.belongsTo(e) }
+	return !e.IsSession() && e.FirstPage() == e.LastPage() && slices.ContainsFunc(p.hiddenPages[e.FirstPage()], isOwn)
 }
 
 // recordNewlyHiddenRuns records the waiting runs that are hidden by measurements which were planned after them. The

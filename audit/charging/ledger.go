@@ -98,6 +98,7 @@ func (l *Ledger) Plan(parameters []int64, records []*Record) (*Batch, error) {
 		summary:       l.summary,
 		key:           key,
 		version1:      len(parameters) == ocmf.ParameterCount,
+		hiddenPages:   map[int64][]*page{},
 		knownSessions: map[*account.Entry]bool{},
 	}
 	pages := p.genuinePages(records)

@@ -25,6 +25,7 @@ type planner struct {
 	plannedEntries []*account.Entry        // the results of batch.Import
 	planned        account.Index           // of plannedEntries
 	unrecordedRuns []*run                  // the runs that wait, and were not hidden when they were planned
+	hiddenPages    map[int64][]*page       // the pages that are recorded and still wait, by number
 	knownSessions  map[*account.Entry]bool // measured sessions to which some of the records belong
 }
 
@@ -221,7 +222,7 @@ func (p *planner) hasPrecedingPage(pg *page) bool {
 	// Only its number places a reading outside sessions that has neither a total nor a synchronised time.
 	placedByNumber := pg.Code == ocmf2.NoSession && !pg.Begin().Reliable()
 	precedes := func(e *account.Entry) bool {
-		if e.LastPage() != number {
+		if e.LastPage() != number || p.isOfWaitingPage(e) {
 			return false
 		}
 		return p.inSequence(e.Begin(), pg.Begin()) || (placedByNumber && e.IsSession())

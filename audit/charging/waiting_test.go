@@ -128,8 +128,26 @@ func TestAPageWaitsUnrecordedIfTheLedgerShowsItsGap(t *testing.T) {
 	m := &importer{t: t, key: key(t), version: 2}
 	m.take(w.twoPages(1, month(0))...)
 	m.take(w.twoPages(5, month(2)+day)...)
+	m.take(w.twoPages(7, month(1))...) // its clock has jumped back
 	if batch := m.take(w.twoPages(3, month(1)+day)[0]); len(batch.Import) != 0 || len(batch.Waiting) != 1 {
 		t.Errorf("the plan is %+v, want the record to wait", batch)
+	}
+}
+
+// The next session's clock has jumped back, which looks like a restart. The last pages of a session are therefore
+// recorded while they wait.
+func TestRecordedPagesKeepWaitingForTheirBegin(t *testing.T) {
+	w := &world{t: t, perSession: true, page: 1, now: month(1)}
+	m := &importer{t: t, key: key(t), version: 2}
+	session := w.threePages("G")
+	m.take(w.twoPages(4, month(0))...)
+	m.take(w.twoPages(6, month(2))...)
+	m.take(session[1:]...)
+	m.take()
+	m.take(session[0])
+	last := m.imported[len(m.imported)-1]
+	if !slices.Equal(last.Records, session) || len(m.waiting) != 0 {
+		t.Errorf("the last measurement is %v and %d records wait, want the whole session", last.Result, len(m.waiting))
 	}
 }
 

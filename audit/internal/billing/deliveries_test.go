@@ -46,7 +46,6 @@ type pumpEvent struct {
 	// conflictsUnproven is the same for all events of a history.
 	conflictsUnproven bool
 	breaks            AssumptionID // the assumption that the event makes false, if any
-	resent            bool         // it repeats the recording of an earlier sample, and nothing flowed
 }
 
 var oddKinds = []string{"canary", "refused canary", "refused", "late", "contested", "conflict"}
@@ -147,7 +146,6 @@ func (e *pumpEvent) drawRecording(rng *rand.Rand, history []pumpEvent) {
 	own := e.row.Measurement.Sample
 	own.RawDigest = earlier.row.Measurement.Sample.RawDigest
 	own.SamplesPerChannel = earlier.row.Measurement.Sample.SamplesPerChannel
-	e.resent = slices.ContainsFunc(history, e.repeats)
 }
 
 // repeats reports whether e and other are two samples that have the same recording, at overlapping times.
@@ -305,9 +303,9 @@ func pumpTruth(events []pumpEvent, name string, from, until time.Time) pumpSum {
 		}
 		sum.measured += e.truth[name]
 		sum.tested = sum.tested || e.tested
-		switch {
-		case e.kind == "hidden canary", e.resent:
-		case e.kind == "hidden conflict":
+		switch e.kind {
+		case "hidden canary":
+		case "hidden conflict":
 			sum.delivered += 2 * e.truth[name]
 		default:
 			sum.delivered += e.truth[name]
@@ -330,7 +328,8 @@ func inModelUnits(decimal, unit string) int64 {
 
 // checkPumpBill checks a bill and its steps. Each must equal the sum of the deliveries that have arrived, which gives
 // properties 4 and 5. If it is complete, it must also equal the truth or name an assumption that the history broke,
-// which gives properties 1 and 2. No assumption excuses a delivery that the ledger has twice.
+// which gives properties 1 and 2. No assumption excuses a delivery that the ledger has twice. Until both of its
+// samples have arrived, nothing shows which is the copy, so either counts as the delivery.
 func checkPumpBill(t *testing.T, b *Bill, history, arrived []pumpEvent, seen map[string]int) {
 	t.Helper()
 	whole := Step{From: b.From, Until: b.Until, Sum: b.Sum, Complete: b.Complete, Assumptions: b.Assumptions.IDs()}
