@@ -17,6 +17,7 @@ func TestJudge(t *testing.T) {
 	valueless := assessed(receipt.OutcomeUnchallenged, receipt.NoValue)
 	unknown := assessed(receipt.OutcomeUnknown, receipt.CertifiedValue)
 	contested := assessed(receipt.OutcomeContested, receipt.NoValue)
+	recalculated := assessed(receipt.OutcomeCorrected, receipt.RecalculatedValue)
 	type values = []*receipt.Assessment
 	for name, test := range map[string]struct {
 		values                      values
@@ -29,7 +30,7 @@ func TestJudge(t *testing.T) {
 		"unknown":               {values{usable, unknown}, Result{}, 0, 2, 2},
 		"unknown without value": {values{assessed(receipt.OutcomeUnknown, receipt.NoValue)}, Result{}, 0, 2, 2},
 		"no beats unknown":      {values{unknown, contested, unknown}, Result{}, 0, 1, 1},
-		"recalculated":          {values{assessed(receipt.OutcomeCorrected, receipt.RecalculatedValue)}, Result{}, 0, 1, 1},
+		"recalculated":          {values{recalculated}, Result{}, 0, 1, 1},
 		"a future outcome":      {values{assessed("new", receipt.CertifiedValue)}, Result{}, 0, 1, 1},
 		"uncheckable":           {values{assessed(receipt.OutcomeUncheckable, receipt.NoValue)}, Result{}, 2, 2, 2},
 		"incomplete":            {values{usable}, Result{Incomplete: "gap"}, 0, 2, 2},
