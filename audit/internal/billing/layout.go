@@ -43,7 +43,7 @@ func LayoutOf(fields []approval.Field, builtIn *instrument.Instrument, names []s
 	}
 	switch {
 	case l.intervals:
-		fields = fields[:interval.ValueStart] // the total import and export, with their uncertainties
+		fields = l.schema.Values[:interval.ValueStart] // the total import and export, with their uncertainties
 	case l.sessions:
 		// Package account converts the results of both versions of the module to the form of the second.
 		all := approval.SchemaOf(ocmf2.Schema()).Values

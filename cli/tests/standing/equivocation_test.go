@@ -1,7 +1,7 @@
 package standing
 
 // This file has fixed histories in which a key signs a counter twice. Each states which measurements are contested,
-// and compares every surface that asks the ledger. Files cannot show an equivocation, and the daily files omit it.
+// and compares every surface that asks the ledger. Files cannot show an equivocation, and the daily files only name it.
 
 import (
 	"bytes"
@@ -44,7 +44,8 @@ func cloneable(t *testing.T, instrument string) (*served, *meter) {
 	prepare(t)
 	s := serve(t, instrument, state.RecordVersion)
 	s.unchecked = true // the model of the ledger's decisions knows no events
-	return s, s.register("m-1", "km 7", always)
+	m := s.register("m-1", "km 7", always)
+	return s, m
 }
 
 // image returns a copy of a meter, as a backup or a clone has it.

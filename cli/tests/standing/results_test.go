@@ -131,7 +131,8 @@ func (o output) uncertainty(of schema.Field) (exact *big.Rat, shown string) {
 		return nil, ""
 	}
 	exact = exactly(o.numbers[i], scale)
-	return exact, exact.FloatString(max(0, -scale))
+	shown = exact.FloatString(max(0, -scale))
+	return exact, shown
 }
 
 // mentionsUncertainty reports whether the manufacturer appears to state an uncertainty.
