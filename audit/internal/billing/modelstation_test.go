@@ -418,6 +418,9 @@ func (c *charger) importQueue(ledger *charging.Ledger, signer *ecdsa.PrivateKey,
 				result = c.measure(key, m.Text)
 			}
 			ledger.Add(result)
+			if c.exportFirst && slices.Contains(plan.Waiting, m.Records[0]) {
+				continue // the old importers that let the module read that register recorded no waiting page
+			}
 			if c.exportFirst && m.Session {
 				result = c.measureAsVersion1(key, m.Records)
 			}
