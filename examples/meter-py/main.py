@@ -5,9 +5,10 @@ usage: main.py [--strict] [--wide] METER-DIRECTORY TRUST GATEWAY CA [RECORDING.c
 
 Without a recording it only sends heartbeats. With --wide, the recording has counts of up to 32 bits.
 
-With --strict, or LACRE_STRICT=1, the exit code tells a script whether it may repeat the command: 0 recorded; 1 recorded,
-but refused by the module or late; 3 nothing was signed; 5 a sample is signed, but not known to be recorded. After 5, run
-it without the recording, which sends what waits. Only "lacre receipt verify" or verify.py decides if a value may be used.
+With --strict, or LACRE_STRICT=1, the exit code tells a script whether it may repeat the command: 0 recorded;
+1 recorded, but refused by the module or late; 3 nothing was signed; 5 a sample is signed, but not known to be
+recorded. After 5, run it without the recording, which sends what waits. Only "lacre receipt verify" or verify.py
+decides if a value may be used.
 
 METER-DIRECTORY is what `lacre meter keygen` and `lacre meter register` made, with tls.crt, a certificate of its tls.pem.
 TRUST is the network's trust bundle, GATEWAY host:port, and CA the certificate that the gateway's own must be of.
@@ -178,7 +179,8 @@ def send(arguments: List[str], progress: Progress) -> None:
 
     outbox = sorted(Path(own.outbox.folder).glob("*.json"))  # this sample, and what earlier runs left
     said: Set[str] = set()
-    retry_each(outbox, lambda waiting: connection.call(lambda gateway: submit(gateway, waiting, trust, said, progress)))
+    retry_each(outbox,
+               lambda waiting: connection.call(lambda gateway: submit(gateway, waiting, trust, said, progress)))
 
 
 def proxy() -> str:

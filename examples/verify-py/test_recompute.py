@@ -234,7 +234,8 @@ class Measurements(unittest.TestCase):
         speed = ["--module", str(ALGORITHMS / "speed/speed.wasm")]
         for variable, arguments, code, want in (
                 ("", ["plain.bundle", "--strict", *speed], 0, "usable as of 2026-"),
-                ("1", ["plain.bundle", "--max-fuel", "9", *speed], 2, "not recomputed: the module needs more than 9 fuel"),
+                ("1", ["plain.bundle", "--max-fuel", "9", *speed], 2,
+                 "not recomputed: the module needs more than 9 fuel"),
                 ("1", ["plain.bundle"], 2, "not recomputed: give --module"),
                 ("1", ["plain.bundle.standing"], 0, "usable as of"),  # it has no raw vector
                 ("true", ["doubted.bundle"], 1, "the outcome is contested"),
@@ -249,7 +250,8 @@ class Measurements(unittest.TestCase):
             self.assertIn(want, done.stderr)
 
         alone = casefile.Files(load("plain").main, b"", b"", b"")
-        self.assertEqual(verify.strict_exit(check(alone, SPEED)), (2, "not known to be usable: the outcome is unknown"))
+        self.assertEqual(verify.strict_exit(check(alone, SPEED)),
+                         (2, "not known to be usable: the outcome is unknown"))
         report = check(load("plain"), SPEED)
         report["assessment"]["use"] = "none"  # as for a value that is too uncertain
         self.assertEqual(verify.strict_exit(report), (1, "not usable: there is no value to use"))

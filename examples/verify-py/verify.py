@@ -7,8 +7,8 @@ usage: verify.py RECEIPT|BUNDLE|CASE... --trust TRUST [--pin HEX] [--authorities
 Exit codes: 0 verified, 1 refuted (or another trust bundle than the pinned one), 2 undecidable, 3 a file could not be read,
 64 wrong usage. With several files, the exit code is that of the first one that is not verified.
 
-With --strict, or LACRE_STRICT=1, 0 also means that the value may be used, and that the result was recomputed if the file
-has its raw vector. Otherwise the code is 1 for no, and 2 for unknown.
+With --strict, or LACRE_STRICT=1, 0 also means that the value may be used, and that the result was recomputed if the
+file has its raw vector. Otherwise the code is 1 for no, and 2 for unknown.
 """
 import argparse
 import json
@@ -673,7 +673,8 @@ def main(arguments):
                         help="abandon a run of the module after this much fuel (default %(default)d)")
     parser.add_argument("--json", action="store_true", help="print one JSON value instead of text")
     parser.add_argument("--strict", action="store_true",
-                        help="exit with 0 only if the value may be used; 1 means no, 2 unknown (default: $LACRE_STRICT)")
+                        help="exit with 0 only if the value may be used; 1 means no, 2 unknown "
+                             "(default: $LACRE_STRICT)")
     given = parser.parse_args(arguments)
     try:
         strict = given.strict or strict_by_default()

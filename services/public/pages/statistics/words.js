@@ -105,8 +105,8 @@ lacre.statisticsWords = lacre.words({
     valuesLater: "The values are shown once the day is final.",
     valuesHidden: "The values may describe a single household, so they are not public.",
     valuesText: "Median of the {count} values: {p50}. 5th percentile: {p05}. 95th percentile: {p95}.",
-    valuesBars: "Each bar counts the values from its left edge to just below its right edge. Some bars cover a wider " +
-      "range than others, so that no individual value can be read.",
+    valuesBars: "Each bar counts the values from its left edge to just below its right edge. Some bars cover a " +
+      "wider range than others, so that no individual value can be read.",
     valuesBarsAll: "A single meter can have narrower bars.",
     valuesEstimated: "These bars are estimates, because an older version of the software wrote this day. Their " +
       "total is right, but a bar can have more or fewer values than were measured in its range. Choose one meter " +
