@@ -1321,6 +1321,17 @@ components:
         provisional: {type: boolean, description: The figures can still change.}
         checkpoint: {$ref: "#/components/schemas/Checkpoint"}
         ranges: {type: array, items: {$ref: "#/components/schemas/AssessedRange"}}
+        equivocations:
+          type: array
+          description: Proofs that may contest values of the day. The ranges do not show those values.
+          items: {$ref: "#/components/schemas/DailyEquivocation"}
+    DailyEquivocation:
+      type: object
+      required: [meter, counter, record]
+      properties:
+        meter: {type: string}
+        counter: {type: integer}
+        record: {type: integer, description: The index of the security event in the log.}
     AssessedRange:
       type: object
       required: [meter, from, until, outcome, reasons]
