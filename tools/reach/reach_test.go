@@ -80,7 +80,7 @@ func TestCheckReportsEachFault(t *testing.T) {
 	}{
 		"does not list core/a/x.go": {with("core/a/x.go", file{}), list},
 		"lists core/a/x.go":         {good, append(slices.Clone(list), "core/a/x.go")},
-		"have 10001 lines":           {with("core/a/c.go", file{lines: 1}), list},
+		"have 10001 lines":          {with("core/a/c.go", file{lines: 1}), list},
 		"block transition":          {with("core/a/c.go", file{transition: true}), list},
 	} {
 		if _, err := check(c.files, c.list); err == nil || !strings.Contains(err.Error(), want) {
