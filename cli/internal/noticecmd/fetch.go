@@ -205,7 +205,8 @@ func (n *noticeDraft) checkComplete(ctx context.Context, a *receipt.Assessment) 
 		return base.Undecided(ctx, fmt.Errorf("objections could not be ruled out: %s", cmp.Or(n.checked.Unused,
 			"the replica did not prove that it sent all of them; ask another one with --server")))
 	}
-	if n.checked.Contents.Register != nil && slices.Contains(a.Caveats, receipt.CaveatEquivocationsUnproven) {
+	// Below record version 5 there is no register, so no replica could prove the events.
+	if n.files[registerFile] != nil && slices.Contains(a.Caveats, receipt.CaveatEquivocationsUnproven) {
 		return base.Undecided(ctx, errors.New("objections could not be ruled out: the replica did not prove the security "+
 			"events; give an observer's key with --as, or ask another replica with --server"))
 	}
