@@ -121,7 +121,7 @@ func (p *planner) recordNewlyHiddenRuns() {
 	}
 }
 
-// A summary is what the search for hidden pages knows about all measurements of a station.
+// A summary holds the facts about a station's measurements that are needed to find hidden pages.
 type summary struct {
 	latestTime      int64 // of a transaction page, in Unix seconds
 	beginsAboveZero bool  // a valid session began with a running total above zero

@@ -272,6 +272,9 @@ func (p *planner) measurementOf(r *run) Measurement {
 	records := recordsOf(r.pages)
 	entry := r.entry()
 	if p.version1 {
+		if p.mayPassForReading(r.first()) {
+			entry.Values[ocmf2.ValueRegisterBegin] = 0
+		}
 		return version1Measurement(records, &entry)
 	}
 	m := Measurement{
@@ -329,7 +332,7 @@ func (p *planner) recognise(entry *account.Entry, match func(*account.Entry) boo
 
 // recognisePage is like recognise, for a measurement that includes the page.
 func (p *planner) recognisePage(pg *page) bool {
-	return p.recognise(&pg.Entry, func(e *account.Entry) bool { return p.includes(e, pg) })
+	return p.recognise(&pg.Entry, func(e *account.Entry) bool { return p.includes(e, pg) && !p.disguises(e, pg) })
 }
 
 // includes reports whether the measurement e has the page. The filler of a session does not count: it has no end, so
@@ -360,6 +363,9 @@ func (p *page) belongsTo(e *account.Entry) bool {
 		}
 		isLaterPage := !p.begins && e.FirstPage() < p.FirstPage()
 		return isLaterPage && !e.Begin().RulesOutNext(p.Begin())
+	}
+	if p.isLonePageIn(e) {
+		return true
 	}
 	if p.hasTotalOutside(e) {
 		return false

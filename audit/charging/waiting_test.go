@@ -4,7 +4,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/lacre-metrology/lacre/audit/charging"
 	"github.com/lacre-metrology/lacre/audit/internal/billing"
@@ -85,18 +84,16 @@ func (m *importer) hasAllInSessions(records []*charging.Record) bool {
 	return true
 }
 
-// drawSession signs a session in two to four pages. The last two digits of its readings are its day of the year,
-// because version 1.0.0 cannot tell a page with another session's energy from a reading after that session.
+// drawSession signs a session in two to four pages. Its readings are often those of other sessions too.
 func (w *world) drawSession(rng *rand.Rand, at int64) []*charging.Record {
 	w.now = at
 	w.session = 0
 	pages := []*charging.Record{w.sign(w.reading("B", "G"))}
-	w.session = int64(time.Unix(at, 0).UTC().YearDay() % 100)
 	for range rng.IntN(3) {
-		w.charge(100 * rng.Int64N(90))
+		w.charge(100 + 100*rng.Int64N(2))
 		pages = append(pages, w.sign(w.reading("C", "G")))
 	}
-	w.charge(100 * rng.Int64N(90))
+	w.charge(100 + 100*rng.Int64N(2))
 	return append(pages, w.sign(w.reading("E", "G")))
 }
 

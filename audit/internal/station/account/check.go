@@ -233,6 +233,7 @@ func (it *item) repeatsEndOf(session *item) bool {
 		return false
 	}
 	// Version 1.0.0 refuses a reading between sessions as INCOMPLETE too. It still shows the last session's energy.
+	// The importer records a lone page of a session with a register of zero, so that it differs from such a reading.
 	betweenSessions := it.isFiller() && it.FirstPage() == it.LastPage() && register.End > 0 && session.perSession
 	return betweenSessions || it.EndedAt() == session.EndedAt()
 }
