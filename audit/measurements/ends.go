@@ -46,6 +46,9 @@ func (r *Reader) Conclude(ctx context.Context, t *Totals) error {
 		t.open("intervals or sessions of this period may have been captured later, and those listed may be of another")
 		t.Note = captureTimesNote
 	}
+	if err := r.findRepeats(ctx, t); err != nil {
+		return err
+	}
 	t.conclude()
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lacre-metrology/lacre/audit/internal/billing"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
@@ -27,7 +28,7 @@ type Totals struct {
 	Missing      uint64   `json:"missing"`        // number of missing counters in that range
 	Gaps         Counters `json:"gaps,omitempty"` // the missing counters
 	Open         []string `json:"open,omitempty"` // why the span may have more measurements; see Reader.Conclude
-	Complete     bool     `json:"complete"`       // nothing is missing or open
+	Complete     bool     `json:"complete"`       // nothing is missing, open or sent twice
 	Sums         []Sum    `json:"sums,omitempty"`
 	Development  string   `json:"development,omitempty"` // as in a Row
 	Outcomes     Outcomes `json:"outcomes,omitempty"`
@@ -37,9 +38,13 @@ type Totals struct {
 	Zone       *time.Location      `json:"-"` // time zone that String uses; nil means UTC
 	// Note is a notice that the period selected intervals or sessions by their capture times. It is empty otherwise.
 	Note string `json:"note,omitempty"`
+	// SentTwice lists the summed measurements that have the same raw vector as another sample, and overlap it in time.
+	// The sums include them, and must then not be used.
+	SentTwice Counters `json:"sentTwice,omitempty"`
 
 	first, last *Row
 	counters    Counters
+	recordings  []billing.Recording // of all rows, if there are sums
 }
 
 // Sum is the sum of one value over all summed measurements.
@@ -99,6 +104,9 @@ func (t *Totals) Add(r *Row) error {
 	if r.summed() {
 		t.Assessment = moreSerious(t.Assessment, r)
 	}
+	if len(t.Sums) > 0 && r.Measurement != nil {
+		t.recordings = append(t.recordings, recordingOf(r, r.summed()))
+	}
 	for i := range t.Sums {
 		if err := t.Sums[i].add(r); err != nil {
 			return err
@@ -154,7 +162,7 @@ func (t *Totals) conclude() {
 		t.Gaps = Counters{{t.FirstCounter, t.LastCounter}}.Without(t.counters)
 		t.Missing = t.Gaps.Count()
 	}
-	t.Complete = t.Missing == 0 && len(t.Open) == 0
+	t.Complete = t.Missing == 0 && len(t.Open) == 0 && len(t.SentTwice) == 0
 	for i := range t.Sums {
 		s := &t.Sums[i]
 		s.Sum = s.sum.FloatString(s.decimals)
@@ -176,6 +184,9 @@ func (t *Totals) String() string {
 			b.WriteString("DO NOT USE these sums: they include contested or corrected values\n")
 		}
 	}
+	if len(t.SentTwice) > 0 {
+		b.WriteString("DO NOT USE these sums: they include a recording that was sent twice\n")
+	}
 	firstAt, lastAt := local(t.FirstAt, t.Zone), local(t.LastAt, t.Zone)
 	for _, s := range t.Sums {
 		fmt.Fprintf(&b, "%s: the sum is %s over %s, excluding refused and late ones and canaries; "+
@@ -196,6 +207,9 @@ func (t *Totals) String() string {
 			break
 		}
 		fmt.Fprintf(&b, "missing: %s\n", gap)
+	}
+	for _, span := range t.SentTwice {
+		fmt.Fprintf(&b, "sent twice: %s; another sample has the same raw vector, and overlaps in time\n", span)
 	}
 	if t.Complete {
 		b.WriteString("complete: every measurement of this period is here\n")

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/heartbeat"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	header "github.com/lacre-metrology/lacre/core/sample"
@@ -61,8 +60,8 @@ type deliveryLog struct {
 	conflictsUnproven bool                 // the replica could have hidden a conflict
 	canaries          []uint64             // the counters of the period's test signals
 
-	recordings  map[digest.Digest]*recording // for each raw vector, the sample that ends last
-	billedUntil int64                        // the latest end of a billed delivery
+	repeats     RepeatFinder
+	billedUntil int64 // the latest end of a billed delivery
 
 	firstAt, lastAt int64  // the capture times of the first and the last sample that were read
 	lastCounter     uint64 // 0 if no sample was read
@@ -76,19 +75,10 @@ type deliveryFault struct {
 	why              string
 }
 
-// A recording is a sample that a later one may repeat.
-type recording struct {
-	counter     uint64
-	from, until int64
-	billed      bool
-	reported    bool // a fault states that it was sent twice
-}
-
 func newDeliveryLog(source Source) *deliveryLog {
 	d := &deliveryLog{
 		heartbeat:         source.Heartbeat,
 		conflictsUnproven: source.ConflictsUnproven,
-		recordings:        map[digest.Digest]*recording{},
 		firstAt:           math.MaxInt64,
 	}
 	for _, c := range source.Conflicts {
@@ -109,7 +99,7 @@ func (m *billedMeter) addDelivery(o *Options, row Row, s *sample) {
 	if s.until < o.FromUnixNano {
 		return
 	}
-	own := &recording{counter: s.counter, from: s.from, until: s.until}
+	own := Recording{Counter: s.counter, RawDigest: row.Measurement.Sample.RawDigest, From: s.from, Until: s.until}
 	switch {
 	case !o.contains(s.from):
 		// It is not billed, but a billed delivery may have the same recording.
@@ -133,39 +123,21 @@ func (m *billedMeter) addDelivery(o *Options, row Row, s *sample) {
 			count:       1,
 			discrete:    true,
 		})
-		own.billed = true
+		own.Counted = true
 		d.billedUntil = max(d.billedUntil, s.until)
 	}
-	d.addRecording(row.Measurement.Sample.RawDigest, own)
-}
-
-// addRecording reports own and an earlier sample if they have the same raw vector and overlap in time. Neither fact is
-// enough alone: two deliveries can have equal signals, and a sender may date a file at the time of sending.
-//
-// The ledger cannot show which of the two capture times is right, so each sample is a fault of its own period. That
-// also applies to a copy of a sample that is not billed, such as a test signal.
-func (d *deliveryLog) addRecording(rawDigest digest.Digest, own *recording) {
-	earlier := d.recordings[rawDigest]
-	if earlier != nil && own.from < earlier.until {
-		d.reportSentTwice(earlier, own.counter)
-		d.reportSentTwice(own, earlier.counter)
-	}
-	if earlier == nil || own.until >= earlier.until {
-		d.recordings[rawDigest] = own
+	for _, repeat := range d.repeats.Add(own) {
+		d.reportSentTwice(repeat)
 	}
 }
 
-// reportSentTwice records a fault for r if it is billed, and has no such fault yet.
-func (d *deliveryLog) reportSentTwice(r *recording, otherCounter uint64) {
-	if !r.billed || r.reported {
-		return
-	}
-	r.reported = true
+// reportSentTwice records r as a fault of the period in which it was captured.
+func (d *deliveryLog) reportSentTwice(r Repeat) {
 	d.faults = append(d.faults, deliveryFault{
-		counters: oneCounter(r.counter),
-		earliest: r.from,
-		latest:   r.from,
-		why:      fmt.Sprintf("sent twice: counter %d has the same raw vector, and overlaps it in time", otherCounter),
+		counters: oneCounter(r.Counter),
+		earliest: r.From,
+		latest:   r.From,
+		why:      fmt.Sprintf("sent twice: counter %d has the same raw vector, and overlaps it in time", r.OtherCounter),
 	})
 }
 

@@ -25,6 +25,8 @@ func (r *measurementsRun) whyIncomplete(ctx context.Context, replica *renewedVie
 	switch {
 	case r.follow:
 		return "--follow does not prove that the list is complete", nil
+	case len(totals.SentTwice) > 0:
+		return fmt.Sprintf("the sum includes a recording that was sent twice: %s", totals.SentTwice[0]), nil
 	case len(r.sum) > 0 && totals.Refused > 0:
 		return "the sum lacks the amounts of the refused measurements", nil
 	case len(r.sum) > 0 && totals.Complete:
