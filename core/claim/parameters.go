@@ -1,6 +1,8 @@
 package claim
 
 import (
+	"slices"
+
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -60,4 +62,11 @@ func LaterParameters(registration *recordv1.MeterRegistration, m *recordv1.Meter
 		Channels: registration.GetChannels(), SampleRateMillihertz: m.GetSampleRateMillihertz(), Values: m.GetParameters(),
 		Site: m.GetSite(), Seal: m.GetSeal(), NationalTable: m.GetNationalTable(),
 	}, nil
+}
+
+// GivesSameValues reports whether p and other agree in every field on which a measured or considered value depends.
+// They may differ in site and seal.
+func (p *Parameters) GivesSameValues(other *Parameters) bool {
+	return p.Algorithm == other.Algorithm && p.SampleRateMillihertz == other.SampleRateMillihertz &&
+		slices.Equal(p.Values, other.Values) && p.NationalTable == other.NationalTable
 }

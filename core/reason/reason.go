@@ -88,6 +88,8 @@ const (
 	// A decision on the ledger expired the raw vector, and this replica no longer has the vector.
 	RawVectorExpired Reason = "RAW_VECTOR_EXPIRED"
 	DataLoss         Reason = "DATA_LOSS" // stored bytes do not match their digests; the node stopped serving
+	// New parameters would end a doubt that their signer had not seen, or although they keep the doubted values.
+	EndsDoubt Reason = "ENDS_DOUBT"
 )
 
 // Error is a refusal. It has a reason, and a detail that shows both sides of the mismatch.

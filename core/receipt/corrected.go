@@ -96,8 +96,7 @@ func parametersIn(onMeter []Stated, statement digest.Digest) (*claim.Parameters,
 
 // keepsValue reports whether the correct parameters differ from the version's own only in site or seal.
 func (v *version) keepsValue() bool {
-	return v.right != nil && v.Algorithm == v.right.Algorithm && v.SampleRateMillihertz == v.right.SampleRateMillihertz &&
-		slices.Equal(v.Values, v.right.Values) && v.NationalTable == v.right.NationalTable
+	return v.right != nil && v.GivesSameValues(v.right)
 }
 
 // CorrectedSite returns the site that a correction gives to a measurement, or nil if no correction changes the site.

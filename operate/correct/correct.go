@@ -24,6 +24,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/objections/timeline"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
@@ -166,7 +167,7 @@ func Doubt(about string, before []receipt.Stated, more *recordv1.CaptureSpan, re
 	if len(newest.GetSpans()) > 0 {
 		m.Reason = reasons(newest.GetReason(), reason)
 	}
-	m.Spans = joined(append(newest.GetSpans(), more))
+	m.Spans = timeline.Spans(newest.GetSpans()).Join(timeline.Spans{more})
 	return m, nil
 }
 

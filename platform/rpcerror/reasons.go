@@ -141,6 +141,11 @@ var Reasons = []Entry{
 			"ended, or none is set.",
 		"The detail gives the age of the block and the retention period; expire fewer blocks, wait, or change the " +
 			"retention with `lacre network change`."},
+	{reason.EndsDoubt, codes.FailedPrecondition, false,
+		"The parameters would end a doubt about the version that they replace, although they were drafted before that " +
+			"doubt or change nothing on which a value depends.",
+		"Draft them again with the current `lacre statement redraft`, which shows the doubt and can carry it, or have " +
+			"the body that raised the doubt end it first."},
 	{reason.EvidenceUnreadable, codes.InvalidArgument, true,
 		"The bytes are not evidence sealed to an authority's key in force, or cannot be decrypted with the given key.",
 		"Seal to the evidence key that the network's configuration names; open with the same network, meter, media type " +

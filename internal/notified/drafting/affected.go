@@ -126,9 +126,9 @@ func (s *summariser) corrected(rightID, wrongID digest.Digest, wrong proto.Messa
 	inFile := s.effects[rightID]
 	var before, after *claim.Parameters
 	if r := s.revisions[life.id]; r != nil {
-		before = r.before.valuesOf(wrongID)
-		after = r.after.valuesOf(wrongID)
-		if inFile != nil && r.after.at(math.MaxInt64).statement == rightID {
+		before = r.before.ValuesOf(wrongID)
+		after = r.after.ValuesOf(wrongID)
+		if inFile != nil && r.after.At(math.MaxInt64).Statement == rightID {
 			e.key += " now"
 			e.values["effective at"] = inFile.values["effective at"]
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/objections/timeline"
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/batch"
@@ -206,7 +207,7 @@ func metersAtRisk(ctx context.Context, ledger *follower.Snapshot,
 			return nil, err
 		}
 		p, _ := own[0].(*recordv1.MeterParameters)
-		role, _ := roleOf(p.GetReason())
+		role, _ := timeline.RoleOf(p.GetReason())
 		if meter == nil || meter.GetLastCorrection() == nil && len(own) == 1 && p != nil && role == "" {
 			delete(byMeter, id)
 		}

@@ -8,7 +8,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -18,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/objections/timeline"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 )
 
@@ -49,7 +49,7 @@ func refused(cause error, advice string) conflict {
 
 // An overlay is a meter's history with the statements of one file.
 type overlay struct {
-	*timeline
+	*timeline.Timeline
 	id       string
 	own      map[digest.Digest]bool     // the file's statements
 	pending  map[digest.Digest]bool     // those that are not recorded yet
@@ -110,30 +110,30 @@ func newOverlay(id string, recorded []receipt.Stated, own []proto.Message, pendi
 	}
 
 	var err error
-	o.timeline, err = newTimeline(stated)
+	o.Timeline, err = timeline.New(stated)
 	return o, err
 }
 
 // doubtAbout returns the newest doubt about a version, or nil.
-func (o *overlay) doubtAbout(v *version) *recordv1.Doubt {
-	return o.doubts[record.SubjectStatement(v.statement)]
+func (o *overlay) doubtAbout(v *timeline.Version) *recordv1.Doubt {
+	return o.doubts[record.SubjectStatement(v.Statement)]
 }
 
 // ownDoubtAbout reports whether the newest doubt about a version is in the file.
-func (o *overlay) ownDoubtAbout(v *version) bool {
+func (o *overlay) ownDoubtAbout(v *timeline.Version) bool {
 	doubt := o.doubtAbout(v)
 	return doubt != nil && o.own[envelopeOf(doubt).Digest()]
 }
 
 // inheritsDoubt reports whether a recorded version is in doubt only because a correction passed a doubt on to it. Such
 // a doubt is recorded before its version.
-func (o *overlay) inheritsDoubt(v *version) bool {
+func (o *overlay) inheritsDoubt(v *timeline.Version) bool {
 	doubt := o.doubtAbout(v)
-	return len(doubt.GetSpans()) > 0 && o.indexes[envelopeOf(doubt).Digest()] < o.indexes[v.statement]
+	return len(doubt.GetSpans()) > 0 && o.indexes[envelopeOf(doubt).Digest()] < o.indexes[v.Statement]
 }
 
 // uncovered returns the spans in doubt about v that are not in doubt about other, for captures from a time on.
-func (o *overlay) uncovered(v, other *version, fromUnixNano int64) []*recordv1.CaptureSpan {
+func (o *overlay) uncovered(v, other *timeline.Version, fromUnixNano int64) []*recordv1.CaptureSpan {
 	return spansOutside(o.doubtAbout(v).GetSpans(), o.doubtAbout(other).GetSpans(), fromUnixNano)
 }
 
@@ -151,18 +151,18 @@ func spansOutside(spans, others []*recordv1.CaptureSpan, fromUnixNano int64) []*
 
 // escapes finds the continuations in the file whose doubts differ from those of the version that they continue.
 func (o *overlay) escapes() (found []conflict) {
-	for _, next := range o.versions {
-		v := o.previous(next)
-		if !o.own[next.statement] || next.carrier || v == nil || v.setting != next.setting {
+	for _, next := range o.Versions {
+		v := o.Previous(next)
+		if !o.own[next.Statement] || next.Carrier || v == nil || v.Setting != next.Setting {
 			continue
 		}
-		missing := o.uncovered(v, next, next.from)
-		lifted := o.ownDoubtAbout(next) && len(o.uncovered(next, v, next.from)) > 0
+		missing := o.uncovered(v, next, next.From)
+		lifted := o.ownDoubtAbout(next) && len(o.uncovered(next, v, next.From)) > 0
 		switch {
 		case len(missing) == 0 && !lifted:
-		case o.pending[next.statement]:
+		case o.pending[next.Statement]:
 			found = append(found, refused(fmt.Errorf("the doubts about statement %d of meter %s have changed since this "+
-				"correction was drafted", v.number, o.id), `draft the correction again with "lacre meter correct"`))
+				"correction was drafted", v.Number, o.id), `draft the correction again with "lacre meter correct"`))
 		case len(missing) > 0:
 			found = append(found, conflict{err: remedy.With(o.notDoubted(v, next), o.doubtCommands(v, missing))})
 		default:
@@ -174,17 +174,17 @@ func (o *overlay) escapes() (found []conflict) {
 
 // incompleteDoubts finds the doubts in the file that miss a continuation of their statement.
 func (o *overlay) incompleteDoubts() (found []conflict) {
-	for _, v := range o.versions {
-		if !o.ownDoubtAbout(v) || o.own[v.statement] {
+	for _, v := range o.Versions {
+		if !o.ownDoubtAbout(v) || o.own[v.Statement] {
 			continue
 		}
 		doubt := o.doubtAbout(v)
-		for _, number := range o.continuations(v.number) {
-			next := o.numbered(number)
-			if o.subjects[record.SubjectDoubt(record.SubjectStatement(next.statement))] {
+		for _, number := range o.Continuations(v.Number) {
+			next := o.Numbered(number)
+			if o.subjects[record.SubjectDoubt(record.SubjectStatement(next.Statement))] {
 				break // the ledger orders that doubt, and it is compared with the later continuations
 			}
-			missing := o.uncovered(v, next, next.from)
+			missing := o.uncovered(v, next, next.From)
 			var cause error
 			switch {
 			case len(missing) > 0:
@@ -204,21 +204,21 @@ func (o *overlay) incompleteDoubts() (found []conflict) {
 	return found
 }
 
-func (o *overlay) notDoubted(v, next *version) error {
+func (o *overlay) notDoubted(v, next *timeline.Version) error {
 	return fmt.Errorf("the doubt about statement %d of meter %s does not cover statement %d, in which a correction "+
-		"continues it", v.number, o.id, next.number)
+		"continues it", v.Number, o.id, next.Number)
 }
 
-func (o *overlay) stillDoubted(v, next *version) error {
+func (o *overlay) stillDoubted(v, next *timeline.Version) error {
 	return fmt.Errorf("the end of the doubt about statement %d of meter %s does not cover statement %d, in which a "+
-		"correction continues it", v.number, o.id, next.number)
+		"correction continues it", v.Number, o.id, next.Number)
 }
 
 // doubtCommands returns the remedy that puts spans of a version and of its continuations in doubt. Without spans, it
 // lifts their doubts.
-func (o *overlay) doubtCommands(v *version, spans []*recordv1.CaptureSpan) string {
+func (o *overlay) doubtCommands(v *timeline.Version, spans []*recordv1.CaptureSpan) string {
 	command := func(flags string) string {
-		return fmt.Sprintf(`"lacre meter doubt %s --statement %d %s --reason TEXT"`, o.id, v.number, flags)
+		return fmt.Sprintf(`"lacre meter doubt %s --statement %d %s --reason TEXT"`, o.id, v.Number, flags)
 	}
 	if len(spans) == 0 {
 		return "the file is recorded; now also record " + command("--none")
@@ -237,29 +237,29 @@ func (o *overlay) doubtCommands(v *version, spans []*recordv1.CaptureSpan) strin
 // copies finds new parameters and a correction of the version before them that were drafted at the same time, if one
 // of them is in the file. The new parameters repeat the values that the correction removes.
 func (o *overlay) copies() (found []conflict, _ error) {
-	for _, st := range o.corrections {
+	for _, st := range o.Corrections {
 		c := new(recordv1.Correction)
 		if err := record.Decode(st.Envelope.Payload, record.MaxBytes, c); err != nil {
 			return nil, err
 		}
-		wrong, next := o.successorOf(c)
-		if next == nil || o.own[st.Envelope.Digest()] == o.own[next.statement] {
+		wrong, next := successorOf(o.Timeline, c)
+		if next == nil || o.own[st.Envelope.Digest()] == o.own[next.Statement] {
 			continue
 		}
-		orphaned := len(c.GetParameters()) == 0 && next.setting == wrong // it continues a cancelled statement
-		if !orphaned && !concurrent(st, o.chain[next.number-1]) {
+		orphaned := len(c.GetParameters()) == 0 && next.Setting == wrong // it continues a cancelled statement
+		if !orphaned && !timeline.Concurrent(st, o.Chain[next.Number-1]) {
 			continue
 		}
 		cause := fmt.Errorf("statement %d of meter %s was cancelled or corrected while statement %d, which copies its "+
-			"values, was drafted", wrong, o.id, next.number)
+			"values, was drafted", wrong, o.id, next.Number)
 		switch {
-		case o.pending[next.statement]:
+		case o.pending[next.Statement]:
 			found = append(found, refused(cause, "draft the change again with the command or the form that made it"))
 		case o.pending[st.Envelope.Digest()]:
 			found = append(found, refused(cause, `draft the correction again with "lacre meter correct"`))
-		case next.values.Statement == next.statement: // it has not been corrected since
+		case next.Values.Statement == next.Statement: // it has not been corrected since
 			found = append(found, conflict{err: remedy.With(cause, fmt.Sprintf(`both are recorded; correct any wrong `+
-				`values with "lacre meter correct %s --statement %d"`, o.id, next.number))})
+				`values with "lacre meter correct %s --statement %d"`, o.id, next.Number))})
 		}
 	}
 	return found, nil
@@ -267,38 +267,23 @@ func (o *overlay) copies() (found []conflict, _ error) {
 
 // successorOf returns the number of the parameters that a correction cancels or replaces by earlier ones, and the next
 // version after them. The version is nil if there is none, and for any other correction.
-func (t *timeline) successorOf(c *recordv1.Correction) (wrong uint64, next *version) {
-	wrong = uint64(slices.Index(t.meter.GetStatements(), c.GetCorrected().GetIndex()) + 1)
+func successorOf(t *timeline.Timeline, c *recordv1.Correction) (wrong uint64, next *timeline.Version) {
+	wrong = uint64(slices.Index(t.Meter.GetStatements(), c.GetCorrected().GetIndex()) + 1)
 	if !correctsParameters(c) {
 		return wrong, nil
 	}
-	for _, v := range t.versions {
-		if v.number <= wrong {
+	for _, v := range t.Versions {
+		if v.Number <= wrong {
 			continue
 		}
-		if bytes.Equal(v.statement[:], c.GetParameters()) {
+		if bytes.Equal(v.Statement[:], c.GetParameters()) {
 			return wrong, nil // later versions copy the right values
 		}
-		if next == nil && !v.carrier {
+		if next == nil && !v.Carrier {
 			next = v
 		}
 	}
 	return wrong, next
-}
-
-// concurrent reports whether the later of two statements was drafted before the earlier one was recorded.
-func concurrent(a, b receipt.Stated) bool {
-	if a.Index > b.Index {
-		a, b = b, a
-	}
-	later, err := receipt.DecodeOnMeter(b.Envelope)
-	return err == nil && draftedBefore(later.GetHeader(), a)
-}
-
-// draftedBefore reports whether a statement was drafted before another one was recorded. A header has only the second
-// in which it was drafted.
-func draftedBefore(h *recordv1.StatementHeader, recorded receipt.Stated) bool {
-	return h.GetIssuedAtUnixNano()+int64(time.Second) <= recorded.BlockTimeUnixNano
 }
 
 // correctedBy returns the statement that a correction is about.

@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/objections/timeline"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/correct"
 	"github.com/lacre-metrology/lacre/platform/shell"
@@ -80,7 +81,7 @@ func (d *Desk) withContinuations(ctx context.Context, life *MeterLife, order cor
 	if order.Right == 0 {
 		return messages, checkCancellation(t, order)
 	}
-	for _, order.Number = range t.continuations(order.Number) {
+	for _, order.Number = range t.Continuations(order.Number) {
 		if order.Number == order.Right {
 			break
 		}
@@ -94,23 +95,23 @@ func (d *Desk) withContinuations(ctx context.Context, life *MeterLife, order cor
 
 // checkCancellation refuses to cancel a version that a later one continues, a carrier that has ended, and the version
 // that ends a carrier.
-func checkCancellation(t *timeline, order correct.Order) error {
-	i := slices.Index(t.versions, t.numbered(order.Number))
+func checkCancellation(t *timeline.Timeline, order correct.Order) error {
+	i := slices.Index(t.Versions, t.Numbered(order.Number))
 	if i <= 0 { // the statement sets no parameters, or is the registration
 		return nil
 	}
 	const remedy = "Give the right values instead, or record a doubt (lacre meter doubt)"
-	if later := t.continuations(order.Number); len(later) > 0 {
+	if later := t.Continuations(order.Number); len(later) > 0 {
 		return wrong("statement", "statement %d cannot be cancelled, because statement %d continues it. %s",
 			order.Number, later[0], remedy)
 	}
-	if v := t.versions[i]; v.carrier && i < len(t.versions)-1 {
+	if v := t.Versions[i]; v.Carrier && i < len(t.Versions)-1 {
 		return wrong("statement", "statement %d cannot be cancelled, because it holds the corrected values of statement "+
-			"%d. %s", order.Number, v.setting, remedy)
+			"%d. %s", order.Number, v.Setting, remedy)
 	}
-	if previous := t.versions[i-1]; previous.carrier {
+	if previous := t.Versions[i-1]; previous.Carrier {
 		return wrong("statement", "statement %d cannot be cancelled, because the old parameters in statement %d would "+
-			"come into force. %s", order.Number, previous.number, remedy)
+			"come into force. %s", order.Number, previous.Number, remedy)
 	}
 	return nil
 }

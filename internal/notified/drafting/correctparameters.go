@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/objections/timeline"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/correct"
 	"github.com/lacre-metrology/lacre/operate/parameters"
@@ -78,9 +79,9 @@ func (d *Desk) DraftCorrectedRow(ctx context.Context, mistake Mistake, right *ba
 type repair struct {
 	Mistake
 	life     *MeterLife
-	before   *timeline
-	named    *version // the one that the examiner called wrong
-	right    map[*version]*recordv1.MeterParameters
+	before   *timeline.Timeline
+	named    *timeline.Version // the one that the examiner called wrong
+	right    map[*timeline.Version]*recordv1.MeterParameters
 	carriers []*recordv1.MeterParameters
 	final    *recordv1.MeterParameters // what the meter measures with afterwards
 }
@@ -121,13 +122,13 @@ func (d *Desk) draftRepair(ctx context.Context, life *MeterLife, mistake Mistake
 	}
 	d.show(ctx, b, life.Snapshot, fmt.Sprintf("digest of all %d statements  %s", len(b), draft.Digest))
 	d.noteDeadline(known, messages)
-	settings := r.before.settings()
-	if last := settings[len(settings)-1]; last.from > now.UnixNano() && len(r.carriers) > 0 {
-		d.note("warning: after this correction, the scheduled statement %d can no longer be cancelled", last.number)
+	settings := r.before.Settings()
+	if last := settings[len(settings)-1]; last.From > now.UnixNano() && len(r.carriers) > 0 {
+		d.note("warning: after this correction, the scheduled statement %d can no longer be cancelled", last.Number)
 	}
 	if len(settings) > 1 {
 		d.note("warning: only statement %d is corrected. If another statement has the same mistake, correct it "+
-			"afterwards in the same way", r.named.setting)
+			"afterwards in the same way", r.named.Setting)
 	}
 	if err := d.askAboutParameters(b, known); err != nil {
 		return nil, err
@@ -145,31 +146,31 @@ func newRepair(life *MeterLife, mistake Mistake, now time.Time) (*repair, error)
 		return nil, err
 	}
 	var numbers []uint64
-	for _, v := range t.settings() {
-		numbers = append(numbers, v.number)
+	for _, v := range t.Settings() {
+		numbers = append(numbers, v.Number)
 	}
-	named := t.numbered(cmp.Or(mistake.Statement, numbers[len(numbers)-1]))
-	if named != nil && named.carrier {
+	named := t.Numbered(cmp.Or(mistake.Statement, numbers[len(numbers)-1]))
+	if named != nil && named.Carrier {
 		return nil, wrong("statement", "statement %d only holds the corrected values of statement %d: correct that one or, "+
-			"for measurements that an unfinished correction left in doubt, give --right", named.number, named.setting)
+			"for measurements that an unfinished correction left in doubt, give --right", named.Number, named.Setting)
 	}
 	if named == nil {
 		return nil, wrong("statement", "--statement is %d, but only the statements %v set parameters", mistake.Statement,
 			numbers)
 	}
-	if mistake.Statement == 0 && mistake.AtUnixNano == 0 && named.from > now.UnixNano() {
+	if mistake.Statement == 0 && mistake.AtUnixNano == 0 && named.From > now.UnixNano() {
 		return nil, wrong("statement", "give --statement: the parameters of statement %d are in force, and those of "+
-			"statement %d begin at %s", t.at(now.UnixNano()).setting, named.number, notation.Second(named.from))
+			"statement %d begin at %s", t.At(now.UnixNano()).Setting, named.Number, notation.Second(named.From))
 	}
-	return &repair{Mistake: mistake, life: life, before: t, named: named, final: parameters.Values(t.final()),
-		right: map[*version]*recordv1.MeterParameters{}}, nil
+	return &repair{Mistake: mistake, life: life, before: t, named: named, final: parameters.Values(t.Final()),
+		right: map[*timeline.Version]*recordv1.MeterParameters{}}, nil
 }
 
 // concerns reports whether a version has the mistake: it belongs to the same setting, or an earlier correction gave
 // it that setting's values.
-func (r *repair) concerns(v *version) bool {
-	return !v.carrier && slices.ContainsFunc(r.before.versions, func(source *version) bool {
-		return source.setting == r.named.setting && (source == v || source.statement == v.values.Statement)
+func (r *repair) concerns(v *timeline.Version) bool {
+	return !v.Carrier && slices.ContainsFunc(r.before.Versions, func(source *timeline.Version) bool {
+		return source.Setting == r.named.Setting && (source == v || source.Statement == v.Values.Statement)
 	})
 }
 
@@ -177,12 +178,12 @@ func (r *repair) concerns(v *version) bool {
 func (r *repair) decide(change edit) (err error) {
 	edited := func(old *claim.Parameters, number uint64) (*recordv1.MeterParameters, error) {
 		m, err := change(old)
-		if err != nil || m.GetSeal() == old.Seal || !r.before.resealedBetween(r.named.number, number) {
+		if err != nil || m.GetSeal() == old.Seal || !r.before.ResealedBetween(r.named.Number, number) {
 			return m, err
 		}
 		if r.Statement == 0 {
 			return nil, wrong("seal", "the meter was re-sealed after statement %d: to correct its former seal, give "+
-				"--statement %[1]d; to change its present one, use \"lacre meter parameters\"", r.named.number)
+				"--statement %[1]d; to change its present one, use \"lacre meter parameters\"", r.named.Number)
 		}
 		m.Seal = old.Seal // this seal does not come from the wrong statement
 		return m, nil
@@ -190,21 +191,21 @@ func (r *repair) decide(change edit) (err error) {
 	// A correction follows later corrections of the version that it names. It must therefore not name a version of
 	// another setting, even one with equal values.
 	var usable []*recordv1.MeterParameters
-	if r.concerns(r.before.newest()) {
-		if r.final, err = edited(r.before.final(), math.MaxUint64); err != nil {
+	if r.concerns(r.before.Newest()) {
+		if r.final, err = edited(r.before.Final(), math.MaxUint64); err != nil {
 			return err
 		}
 		usable = append(usable, r.final)
 	}
-	for _, v := range r.before.versions {
+	for _, v := range r.before.Versions {
 		if !r.concerns(v) {
 			continue
 		}
-		right, err := edited(v.values, v.number)
+		right, err := edited(v.Values, v.Number)
 		if err != nil {
 			return err
 		}
-		if !v.void && proto.Equal(right, parameters.Values(v.values)) {
+		if !v.Void && proto.Equal(right, parameters.Values(v.Values)) {
 			continue
 		}
 		if i := slices.IndexFunc(usable, func(m *recordv1.MeterParameters) bool { return proto.Equal(m, right) }); i >= 0 {
@@ -217,7 +218,7 @@ func (r *repair) decide(change edit) (err error) {
 	}
 	if len(r.right) == 0 {
 		return wrong("statement", "statement %d already has these values: give the values that differ, or another "+
-			"statement with --statement", r.named.number)
+			"statement with --statement", r.named.Number)
 	}
 	return nil
 }
@@ -242,7 +243,7 @@ func (r *repair) asNext(values *recordv1.MeterParameters) *recordv1.MeterParamet
 
 // versionStatements returns a statement for each of the added versions.
 func (r *repair) versionStatements() (versions []*recordv1.MeterParameters) {
-	newest := r.before.newest()
+	newest := r.before.Newest()
 	for i, values := range r.added() {
 		m := r.asNext(values)
 		m.Version += uint32(i)
@@ -255,11 +256,11 @@ func (r *repair) versionStatements() (versions []*recordv1.MeterParameters) {
 		}
 		switch {
 		case values != r.final:
-			m.Reason = withRole(r.Reason, carrierRole, r.named.setting)
+			m.Reason = timeline.WithRole(r.Reason, timeline.CarrierRole, r.named.Setting)
 		case r.concerns(newest):
-			m.Reason = withRole(r.Reason, continuationRole, newest.setting)
+			m.Reason = timeline.WithRole(r.Reason, timeline.ContinuationRole, newest.Setting)
 		default:
-			m.Reason = withRole("unchanged", continuationRole, newest.setting)
+			m.Reason = timeline.WithRole("unchanged", timeline.ContinuationRole, newest.Setting)
 		}
 		versions = append(versions, m)
 	}
@@ -273,11 +274,11 @@ func (d *Desk) statementsOf(ctx context.Context, r *repair) ([]proto.Message, er
 	versions := r.versionStatements()
 	for _, carrier := range versions[:len(r.carriers)] {
 		// A carrier stays in force if the next version is not recorded. This doubt then contests what it measures.
-		guard := r.doubtAbout(carrier, fmt.Sprintf("the correction of statement %d is unfinished", r.named.setting))
+		guard := r.doubtAbout(carrier, fmt.Sprintf("the correction of statement %d is unfinished", r.named.Setting))
 		guard.Spans = []*recordv1.CaptureSpan{{FromUnixNano: carrier.GetEffectiveAtUnixNano()}}
 		doubts = append(doubts, guard)
 		lifts = append(lifts, &recordv1.Doubt{Header: headerAfter(guard), About: guard.GetAbout(),
-			Reason: fmt.Sprintf("the correction of statement %d is finished", r.named.setting)})
+			Reason: fmt.Sprintf("the correction of statement %d is finished", r.named.Setting)})
 	}
 	inherited, err := r.inheritedDoubt(versions[len(versions)-1])
 	if err != nil {
@@ -290,11 +291,11 @@ func (d *Desk) statementsOf(ctx context.Context, r *repair) ([]proto.Message, er
 		added = append(added, m)
 	}
 	// Every version gets its own correction, because verifiers of release 0.3.0 do not follow one to the next.
-	for _, v := range r.before.versions {
+	for _, v := range r.before.Versions {
 		if r.right[v] == nil {
 			continue
 		}
-		m, err := d.correction(ctx, r.life, correct.Order{Meter: r.Meter, Number: v.number, Reason: r.Reason}, corrections)
+		m, err := d.correction(ctx, r.life, correct.Order{Meter: r.Meter, Number: v.Number, Reason: r.Reason}, corrections)
 		if err != nil {
 			return nil, err
 		}
@@ -312,9 +313,9 @@ func (r *repair) doubtAbout(m *recordv1.MeterParameters, reason string) *recordv
 
 // inheritedDoubt returns the doubt that the final version takes over from the version that it continues.
 func (r *repair) inheritedDoubt(final *recordv1.MeterParameters) (*recordv1.Doubt, error) {
-	newest := r.before.newest()
-	old, err := state.GetDoubts(r.life.Snapshot, record.SubjectStatement(newest.statement))
-	doubt := r.doubtAbout(final, fmt.Sprintf("continues the doubt about statement %d", newest.setting))
+	newest := r.before.Newest()
+	old, err := state.GetDoubts(r.life.Snapshot, record.SubjectStatement(newest.Statement))
+	doubt := r.doubtAbout(final, fmt.Sprintf("continues the doubt about statement %d", newest.Setting))
 	for _, span := range old.GetSpans() {
 		if until := span.GetUntilUnixNano(); until == 0 || until > r.AtUnixNano {
 			from := max(span.GetFromUnixNano(), r.AtUnixNano)
@@ -330,10 +331,10 @@ func (r *repair) verify(b batch.Batch) error {
 	if err != nil {
 		return err
 	}
-	for _, v := range r.before.versions {
-		want := cmp.Or(r.right[v], parameters.Values(v.values))
-		if !v.carrier && !proto.Equal(parameters.Values(after.numbered(v.number).values), want) {
-			return fmt.Errorf("an earlier correction would pass other values on to statement %d", v.number)
+	for _, v := range r.before.Versions {
+		want := cmp.Or(r.right[v], parameters.Values(v.Values))
+		if !v.Carrier && !proto.Equal(parameters.Values(after.Numbered(v.Number).Values), want) {
+			return fmt.Errorf("an earlier correction would pass other values on to statement %d", v.Number)
 		}
 	}
 	return nil
@@ -341,15 +342,15 @@ func (r *repair) verify(b batch.Batch) error {
 
 // refusal explains that the repair is impossible, and offers a doubt.
 func (r *repair) refusal(cause error) error {
-	from := r.named.from
+	from := r.named.From
 	if from == 0 {
 		from = r.life.Meter.GetVerifications()[0].GetFromUnixNano()
 	}
 	remedy := fmt.Sprintf("To keep its values from being used, record a doubt: lacre meter doubt %s --statement %d "+
-		"--from %s --reason TEXT", r.Meter, r.named.number, notation.Second(from))
-	if newest := r.before.newest(); newest.from >= r.AtUnixNano {
+		"--from %s --reason TEXT", r.Meter, r.named.Number, notation.Second(from))
+	if newest := r.before.Newest(); newest.From >= r.AtUnixNano {
 		remedy = fmt.Sprintf("Cancel the scheduled statement %d first and record it again afterwards, or give a later "+
-			"time with --at. %s", newest.number, remedy)
+			"time with --at. %s", newest.Number, remedy)
 	}
-	return fmt.Errorf("statement %d cannot be corrected safely (%w). %s", r.named.number, cause, remedy)
+	return fmt.Errorf("statement %d cannot be corrected safely (%w). %s", r.named.Number, cause, remedy)
 }

@@ -113,8 +113,8 @@ func doubtedStatements(life *MeterLife, doubt Doubt) ([]string, error) {
 		return nil, err
 	}
 	all := []string{record.SubjectStatement(st.Envelope.Digest())}
-	for _, number := range t.continuations(doubt.Statement) {
-		all = append(all, record.SubjectStatement(t.numbered(number).statement))
+	for _, number := range t.Continuations(doubt.Statement) {
+		all = append(all, record.SubjectStatement(t.Numbered(number).Statement))
 	}
 	if !doubt.None {
 		return all, nil

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/audit/history"
+	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/parallel"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -18,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/objections/timeline"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/register"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -55,6 +57,29 @@ func (d *Desk) MeterLife(ctx context.Context, id string) (*MeterLife, error) {
 // Stated returns all statements about the meter.
 func (l *MeterLife) Stated() []receipt.Stated {
 	return l.Chronicle.About(l.ID, l.Snapshot.Head().Height)
+}
+
+// timeline returns the meter's timeline as it would be after the given statements.
+func (l *MeterLife) timeline(pending ...*envelope.Envelope) (*timeline.Timeline, error) {
+	stated := l.Stated()
+	for i, e := range pending {
+		stated = append(stated, receipt.Stated{Index: l.Snapshot.Head().Size + uint64(i), Envelope: e})
+	}
+	return timeline.New(stated)
+}
+
+// Settings returns the numbers of the statements in which an examiner set the meter's parameters, each with the time
+// from which it applies. The first is the registration, with the time 0. Cancelled statements are left out.
+func (l *MeterLife) Settings() (numbers []uint64, fromUnixNano []int64, _ error) {
+	t, err := l.timeline()
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, v := range t.Settings() {
+		numbers = append(numbers, v.Number)
+		fromUnixNano = append(fromUnixNano, v.From)
+	}
+	return numbers, fromUnixNano, nil
 }
 
 // placeOn returns the position of the next statement on a subject. A draft must take it from the ledger that its

@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/objections/timeline"
 	"github.com/lacre-metrology/lacre/internal/review/ranges"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/parameters"
@@ -55,7 +56,7 @@ func (d *Desk) DraftParameters(ctx context.Context, p Parameters) (*Draft, error
 	if err != nil {
 		return nil, err
 	}
-	m, terms, err := p.applyTo(l.Snapshot, t.final())
+	m, terms, err := p.applyTo(l.Snapshot, t.Final())
 	if err != nil {
 		return nil, err
 	}
@@ -204,8 +205,8 @@ func asRecorded(meter *statev1.Meter) bool {
 		return false
 	}
 	return !slices.ContainsFunc(meter.GetParameters(), func(v *statev1.Version) bool {
-		role, _ := roleOf(statementOf(v).GetReason())
-		return role == carrierRole
+		role, _ := timeline.RoleOf(timeline.StatementOf(v).GetReason())
+		return role == timeline.CarrierRole
 	})
 }
 
@@ -222,7 +223,7 @@ func (d *Desk) finalValues(ctx context.Context, id string, meter *statev1.Meter)
 	if err != nil {
 		return nil, err
 	}
-	return t.final(), nil
+	return t.Final(), nil
 }
 
 // checkMergeable refuses to redraft parameters if the newest version, now or when they were drafted, did not hold the
@@ -240,16 +241,16 @@ func (d *Desk) checkMergeable(ctx context.Context, ledger *follower.Snapshot, p 
 	if err != nil {
 		return err
 	}
-	then := t.versions[0]
-	for _, v := range t.versions {
-		if v.number < p.GetHeader().GetSequence() {
+	then := t.Versions[0]
+	for _, v := range t.Versions {
+		if v.Number < p.GetHeader().GetSequence() {
 			then = v
 		}
 	}
-	for _, v := range []*version{then, t.at(math.MaxInt64)} {
-		if v.carrier || v.values.FromUnixNano < v.from { // the latter was corrected to an earlier version
+	for _, v := range []*timeline.Version{then, t.At(math.MaxInt64)} {
+		if v.Carrier || v.Values.FromUnixNano < v.From { // the latter was corrected to an earlier version
 			return fmt.Errorf("a correction has replaced the values in statement %d of meter %s: draft the change again "+
-				"with the command or the form that made it", v.number, life.ID)
+				"with the command or the form that made it", v.Number, life.ID)
 		}
 	}
 	return nil

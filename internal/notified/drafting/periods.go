@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/objections/timeline"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/parameters"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -24,7 +25,7 @@ import (
 // This file summarises what a file with corrections does to a meter's parameters in each period.
 
 // A revision is a meter's timeline before and after a file.
-type revision struct{ before, after *timeline }
+type revision struct{ before, after *timeline.Timeline }
 
 // revisionOf returns what a file does to a meter that it corrects. It returns nil if the ledger is unknown or would
 // refuse the file.
@@ -160,10 +161,10 @@ func during(from, until int64) Phrase {
 // boundaries returns the times at which the parameters may change for more than a nanosecond, in order.
 func (r *revision) boundaries() (times []int64) {
 	all := make(map[int64]bool)
-	for _, v := range slices.Concat(r.before.versions, r.after.versions) {
-		all[v.from] = true
+	for _, v := range slices.Concat(r.before.Versions, r.after.Versions) {
+		all[v.From] = true
 	}
-	for _, resealed := range r.after.meter.GetReverifications() {
+	for _, resealed := range r.after.Meter.GetReverifications() {
 		all[resealed.GetFromUnixNano()] = true
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(at int64) bool { return all[at+1] })
@@ -171,12 +172,12 @@ func (r *revision) boundaries() (times []int64) {
 
 // changesAt lists what a revision changes for a capture time.
 func (s *summariser) changesAt(r *revision, unixNano int64) []Phrase {
-	before := r.before.at(unixNano)
-	after := r.after.at(unixNano)
-	if after.void && !before.void {
+	before := r.before.At(unixNano)
+	after := r.after.At(unixNano)
+	if after.Void && !before.Void {
 		return []Phrase{{key: "void"}}
 	}
-	return s.differences("change", r.before.sealedAt(before, unixNano), r.after.sealedAt(after, unixNano))
+	return s.differences("change", r.before.SealedAt(before, unixNano), r.after.SealedAt(after, unixNano))
 }
 
 // differences lists the fields in which two sets of parameters differ.

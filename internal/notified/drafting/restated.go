@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/objections/timeline"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/correct"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -104,7 +105,7 @@ func (p past) rebaseDoubt(e *envelope.Envelope, m *recordv1.Doubt) (*envelope.En
 		return nil, err
 	}
 	// Periods merge, so it is unknown which part of a lifted period the other doubt is about too.
-	lifts := func(d *recordv1.Doubt) bool { return len(spansOutside(then.GetSpans(), d.GetSpans(), 0)) > 0 }
+	lifts := func(d *recordv1.Doubt) bool { return len(timeline.Spans(then.GetSpans()).Without(d.GetSpans())) > 0 }
 	if len(m.GetSpans()) == 0 || lifts(m) || lifts(today) {
 		return nil, fmt.Errorf("the doubts about %s have changed since this draft, and only added periods can be merged: "+
 			"look at today's doubts, and draft it again with the command or the form that made it", m.GetAbout())
@@ -147,7 +148,7 @@ func (p past) checkCorrection(e *envelope.Envelope, m *recordv1.Correction) erro
 	for _, st := range p.on(record.SubjectMeter(m.GetMeterId())) {
 		right := bytes.Equal(st.Envelope.Digest().Bytes(), m.GetParameters())
 		if st.Envelope.PayloadType == record.TypeMeterParameters && !right && correctsParameters(m) &&
-			draftedBefore(m.GetHeader(), st) {
+			timeline.DraftedBefore(m.GetHeader(), st) {
 			return errChanged
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/objections/timeline"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
@@ -113,7 +114,7 @@ func probesFor(messages []proto.Message) (probes []probe, doubted []digest.Diges
 			doubted = append(doubted, about)
 		case *recordv1.MeterParameters:
 			versions[string(envelopeOf(m).Digest().Bytes())] = true
-			if role, _ := roleOf(m.GetReason()); role != "" {
+			if role, _ := timeline.RoleOf(m.GetReason()); role != "" {
 				continue // the ledger orders the correction that comes with it
 			}
 			corrections := record.SubjectCorrection(m.GetMeterId())

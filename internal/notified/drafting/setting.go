@@ -9,8 +9,8 @@ func (l *MeterLife) Setting(number uint64) (*claim.Parameters, error) {
 	if err != nil {
 		return nil, err
 	}
-	if v := t.numbered(number); v != nil {
-		return v.values, nil
+	if v := t.Numbered(number); v != nil {
+		return v.Values, nil
 	}
-	return t.final(), nil
+	return t.Final(), nil
 }
