@@ -7,6 +7,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/internal/text/kmh"
 )
 
 // Assumptions returns the assumptions of the built-in instrument that measures the same quantity as a module. The
@@ -66,7 +67,7 @@ func hasParameter(schema *approval.Schema, name string) bool {
 var bareZero = regexp.MustCompile(`^\s*[-+]?0+(\.0+)?\s*$`)
 
 // ParseParameter parses the value of a module's parameter. For the parameter of an assumption, it accepts zero without
-// a unit, and accepts zero even if the module lacks that parameter.
+// a unit, and accepts zero even if the module lacks that parameter. A speed may be in km/h, but is never rounded.
 func ParseParameter(schema *approval.Schema, name, text string) (int64, error) {
 	a, assumed := assumptionOf(schema, name)
 	if assumed && bareZero.MatchString(text) {
@@ -74,7 +75,7 @@ func ParseParameter(schema *approval.Schema, name, text string) (int64, error) {
 	}
 	for _, f := range schema.Parameters {
 		if f.Name == name {
-			return f.Parse(text)
+			return kmh.Parse(f, text)
 		}
 	}
 	if !assumed {
