@@ -5,7 +5,8 @@
   const all = (selector) => [...document.querySelectorAll(selector)];
   const report = (why, elements) => found.push(...elements.map((e) => why + ": " + e.outerHTML.slice(0, 200)));
 
-  report("no visible label", all("input:not([type=hidden]), select").filter((e) => !e.labels[0]?.innerText.trim()));
+  const fields = all("input:not([type=hidden]), select").filter((e) => !e.closest("details:not([open])"));
+  report("no visible label", fields.filter((e) => !e.labels[0]?.innerText.trim()));
   report("no text", all("a, button, th").filter((e) => !e.textContent.trim()));
   report("duplicate id", all("[id]").filter((e) => document.getElementById(e.id) != e));
   report("no target", all("a[href^='#']").filter((e) => !document.getElementById(e.hash.slice(1))));

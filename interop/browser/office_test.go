@@ -127,8 +127,8 @@ func (i *inspector) countersign(fingerprint string) {
 	i.sign()
 }
 
-// officeNetwork starts an empty network, and returns its directory.
-func officeNetwork(t *testing.T) string {
+// officeNetwork starts a network, which is empty unless the flags say otherwise, and returns its directory.
+func officeNetwork(t *testing.T, flags ...string) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "lacre-office-test-") // the network outlives the test
 	if err != nil {
@@ -136,7 +136,8 @@ func officeNetwork(t *testing.T) string {
 	}
 	browser.RemoveAtEnd(dir)
 	network := filepath.Join(dir, "network")
-	if printed, _ := browser.Start(t, "dev", "--network", network); !strings.Contains(printed, "lacre office --network") {
+	printed, _ := browser.Start(t, append([]string{"dev", "--network", network}, flags...)...)
+	if !strings.Contains(printed, "lacre office --network") {
 		t.Errorf("lacre dev does not say how to open the office:\n%s", printed)
 	}
 	return network
@@ -150,6 +151,44 @@ func TestOfficeForms(t *testing.T) {
 	for _, form := range forms {
 		i.Do(chromedp.Navigate(form))
 		i.lookTwice("form-" + filepath.Base(form))
+	}
+}
+
+// An examiner registers a meter with the keyboard and in usual units, and then opens the forms that change it.
+func TestOfficeRegistration(t *testing.T) {
+	network := officeNetwork(t, "--ready", "--every", "0")
+	browser.Lacre(t, "meter", "keygen", "km-41", "--network", network)
+	i := openOffice(t, "--network", network, "--key", filepath.Join(network, "keys", "notified-body.pem"))
+	isOpen := func() bool { return browser.Value[bool](i.Page, `document.querySelector("#section-rare").open`) }
+	maxSpeed := fmt.Sprintf("parameter-%x", sha256.Sum256([]byte("max_speed\x00mm/s")))
+
+	i.visit("form/register")
+	i.reads("label", "Loop spacing (mm) (required)")
+	if isOpen() {
+		t.Error("the rarely changed parameters are not folded away")
+	}
+	i.Tabs()
+	i.lookTwice("registration")
+	i.Do(chromedp.EmulateViewport(browser.Phone.Width, browser.Phone.Height))
+	i.lookTwice("registration-phone")
+	i.Do(chromedp.EmulateViewport(browser.Desk.Width, browser.Desk.Height))
+
+	i.press("#language")
+	i.fill("meter=km-41", "site=km 41", "spacing=1,8 m", "rate=10 kHz", noDelay, "certificate=K-1",
+		"until="+time.Now().AddDate(1, 0, 0).Format(time.DateOnly))
+	i.Do(chromedp.Focus(chromedp.CSS("#section-rare summary")), chromedp.KeyEvent("\r"))
+	i.Leave(chromedp.SendKeys(chromedp.CSS("#"+maxSpeed), "200 km/h\r"))
+	i.reads("#section-rare .fault", "200 km/h", "200,0016 km/h")
+	i.look("registration-inexact")
+	i.press("#go")
+	i.reads(".changes", "200,0016 km/h", "1,8 m")
+	i.look("registration-review")
+	i.press("#sign")
+
+	for _, form := range []string{"parameters", "correct-parameters"} {
+		i.visit("form/" + form + "?meter=km-41&lang=en")
+		i.reads(".empty", "it stays 1800 mm", "it stays 200.0016 km/h")
+		i.lookTwice("registered-" + form)
 	}
 }
 

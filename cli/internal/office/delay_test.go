@@ -44,6 +44,6 @@ func TestFormsNeverGuessTheChannelDelay(t *testing.T) {
 	e.recordSetting(change, []string{newer, delayField + "=0,5 ms"}, 2, delayed...)
 	e.recordSetting(change, []string{"seal=2"}, 3, delayed...)
 
-	inPortuguese("tem “Atraso entre canais” de 500 us", change, "meter=pump", older)
+	inPortuguese("O valor é 500 µs, mas este software pressupõe 0", change, "meter=pump", older)
 	e.recordSetting(change, []string{older, delayField + "=0"}, 4, speed.DefaultParameters(2000)...)
 }

@@ -47,7 +47,8 @@ func TestEverySignerChecksTheEnrolment(t *testing.T) {
 	}
 	for want, value := range map[string]string{"only claims to be in a TPM": "seal=1", "not other": "meter=other",
 		"Leave both key fields empty": "public-key=00"} {
-		author.do(want, "form/register", value, "meter=chipped", "certificate=1", "from=x", "until=x", attach(f))
+		author.do(want, "form/register", value, "meter=chipped", "certificate=1", "from=x", "until=x",
+			"spacing=2000", attach(f))
 	}
 
 	check(t, key.Enrol(f, challenges[:2]...))
@@ -82,7 +83,7 @@ func TestAnExpiredChipNeedsConsent(t *testing.T) {
 	f.Chain = [][]byte{der}
 	check(t, f.Sign(key))
 	e.do("start the office with --accept-expired", "form/register", "seal=1", "meter=aged", "certificate=1", "from=x",
-		"until=x", attach(f))
+		"until=x", "spacing=2000", attach(f))
 
 	e.Examiner.AcceptExpired = true
 	e.do("o certificado do chip expirou em", e.registration("aged", attach(f)).path+"?lang=pt-BR")

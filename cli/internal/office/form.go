@@ -45,10 +45,15 @@ type field struct {
 	Required bool
 	now      bool // its initial value is the current time
 	options  func(*request) ([]option, error)
+	section  string // see within
 
 	Refreshes   bool           // other fields depend on it, so it has a button that shows the form again
 	parameter   approval.Field // set if the field is for one of a module's parameters
 	label, hint string         // if set, they replace the translated texts
+	Limits      string         // describes the values that the module accepts
+	Empty       string         // describes what leaving the field empty means
+	needsUnit   bool           // its label names no unit, so its value must
+	unusual     bool           // the examiner should see it even if its section is folded
 }
 
 type option struct{ Value, Label string }
@@ -286,7 +291,9 @@ func (s *submission) do(run func(*submission) (string, error)) (next string, ok 
 			if s.words("field", name) == "" {
 				reason = f.Reason
 			}
-			s.refused(name, errors.New(reason))
+			if !s.offerNearest(name, reason) {
+				s.refused(name, errors.New(reason))
+			}
 		}
 	} else if faults, is := errors.AsType[comparison.FaultsError](err); is {
 		for _, f := range faults {
@@ -447,8 +454,9 @@ func (s *submission) show() error {
 	if s.form.group == examining {
 		button = "button.run"
 	}
-	return s.render("form", s.say("form."+s.form.Name), map[string]any{"Name": s.form.Name, "Inputs": inputs,
-		"About": s.say("about." + s.form.Name), "Button": s.say(button), "Sheet": s.sheet})
+	return s.render("form", s.say("form."+s.form.Name), map[string]any{"Name": s.form.Name,
+		"Sections": sectionsOf(inputs), "About": s.say("about." + s.form.Name), "Button": s.say(button),
+		"Sheet": s.sheet})
 }
 
 // showTasks lists the forms by group.

@@ -34,19 +34,28 @@ var (
 	approved     = choice("module", approvedModules)
 	effective    = []field{meter, text("at"), reason}
 	verification = []field{text("certificate").must(), since.must(), date("until").must(), upload("report")}
-	placement    = []field{text("site"), text("lane"), text("latitude"), text("longitude"), text("seal"), text("table")}
+	placement    = within("site", text("site"), text("lane"), text("seal"), text("latitude"), text("longitude"),
+		text("table"))
 	moduleSource = []field{choice("built-in", builtInModules), upload("module-file")}
 	doubting     = []field{text("from"), text("until"), tick("none"), reason.must()}
 )
 
 // forms are the office's tasks. A form that oneMeter runs is named like the change in "lacre meter batch".
 var forms = append([]*form{
-	{batch.Register, routine, slices.Concat([]field{meter, text("model"), text("type-approval")}, placement,
-		[]field{approved, text("rate"), text("channels"), schemaFields, text("public-key"),
-			text("tls-spki"), upload("enrolment")}, verification), oneMeter},
+	{batch.Register, routine, slices.Concat(
+		within("meter", meter, text("model"), text("type-approval"), approved),
+		placement,
+		within("parameters", schemaFields, text("rate"), text("channels")),
+		within("keys", upload("enrolment"), text("public-key"), text("tls-spki")),
+		within("verification", verification...),
+	), oneMeter},
 	{"verified", routine, slices.Concat([]field{meter}, verification, []field{reason}), oneMeter},
-	{batch.Parameters, routine, slices.Concat([]field{meter}, placement,
-		[]field{approved, text("rate"), schemaFields, text("at"), reason}), oneMeter},
+	{batch.Parameters, routine, slices.Concat(
+		within("meter", meter, approved),
+		placement,
+		within("parameters", schemaFields, text("rate")),
+		within("change", text("at"), reason),
+	), oneMeter},
 	spreadsheetForm,
 	{"decommission", routine, effective, oneMeter},
 
@@ -56,8 +65,12 @@ var forms = append([]*form{
 	{"key-compromised", incidents, []field{meter, reason}, oneMeter},
 	{batch.Resealed, incidents, slices.Concat([]field{meter, text("seal").must()}, verification,
 		[]field{text("public-key"), text("tls-spki"), upload("enrolment"), reason}), oneMeter},
-	{correctParameters, incidents, slices.Concat([]field{meter, choice("statement", settings), approved,
-		text("rate"), schemaFields}, placement, []field{text("at"), reason.must()}), oneMeter},
+	{correctParameters, incidents, slices.Concat(
+		within("meter", meter, choice("statement", settings), approved),
+		placement,
+		within("parameters", schemaFields, text("rate")),
+		within("change", text("at"), reason.must()),
+	), oneMeter},
 	{"correct", incidents, []field{meter, text("statement").must(), reason.must(), text("right"), text("certificate"),
 		text("from"), text("until")}, correction},
 	{"doubt", incidents, slices.Concat([]field{meter, text("statement")}, doubting), doubt},

@@ -28,6 +28,7 @@ var placeholders = map[string]string{
 	"{w}": `([\w.-]+)`,                    // a name, copied
 	"{h}": `([0-9a-f]{64})`,               // a digest, shortened
 	"{n}": `(-?\d+(?:\.\d+)?)`,            // a number
+	"{v}": `(-?\d+(?:\.\d+)? m?m/s)`,      // a speed, converted to km/h
 	"{t}": `(\d{4}-\d\d-\d\d(?:T\S+?Z)?)`, // a date or a time
 	"{e}": `([\d-]+, until [\d:]+ UTC)`,   // a last valid day
 	"{x}": `(.+?)`,                        // another phrase or a term
@@ -90,6 +91,8 @@ func (l *language) apply(p phrase, text string, depth int) (string, bool) {
 			value = value[:16] + ".."
 		case "{n}":
 			value = l.decimal(value)
+		case "{v}":
+			value = l.inKmh(value)
 		case "{t}":
 			value = l.moment(value)
 		case "{e}":
@@ -123,10 +126,13 @@ func (l *language) decimal(text string) string {
 // value formats the value of a statement's field. Text that a person wrote is never changed. The libraries put such
 // text in quotation marks, except in the fields that are named here.
 func (l *language) value(name, text string) message {
+	isSpeedLimit := name == "min_speed" || name == "max_speed"
 	switch {
 	case strings.HasPrefix(text, `"`), strings.HasPrefix(name, "the meter's "), name == "manufacturer",
 		name == "notified body", name == "module", name == "algorithm", name == "successor":
 		return message{Text: text}
+	case isSpeedLimit && strings.HasSuffix(text, "m/s"):
+		return message{Text: l.inKmh(text) + " (" + l.decimal(text) + ")"}
 	case quantity.MatchString(text):
 		return message{Text: l.decimal(text)}
 	}

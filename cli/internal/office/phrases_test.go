@@ -27,7 +27,7 @@ func TestValuesInPortuguese(t *testing.T) {
 		name, text string
 		want       message
 	}{
-		{"min_speed", "1.389 m/s", message{"1,389 m/s", false}},
+		{"min_speed", "1.389 m/s", message{"5,0004 km/h (1,389 m/s)", false}},
 		{"seal", `"1.389"`, message{`"1.389"`, false}},
 		{"the meter's seal", "1.389", message{"1.389", false}},
 		{"the meter's site", "public", message{"public", false}},

@@ -4,17 +4,16 @@ import (
 	"cmp"
 	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/algorithms/abi/schema"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
@@ -32,9 +31,25 @@ func (f *form) followsSchema() bool {
 // A selection determines the fields of a form.
 type selection struct {
 	module  typeapproval.Module // zero if the user has yet to choose one
-	current []approval.Value    // the parameters that the form starts from
-	hasLane bool
-	certain bool // the meter is new or was found, so current is complete
+	implied typeapproval.Module // the one that applies if the form names none
+	isNew   bool
+	setting *claim.Parameters // what the form starts from; nil if the meter is new or was not found
+	current []approval.Value  // the parameters of setting
+}
+
+// certain reports whether the meter is new or was found, so that current is complete.
+func (c *selection) certain() bool { return c.isNew || c.setting != nil }
+
+// site returns the site that the form starts from, or nil.
+func (c *selection) site() *recordv1.Site {
+	if c.setting == nil {
+		return nil
+	}
+	return c.setting.Site
+}
+
+func (c *selection) instrument() (*instrument.Instrument, *instrument.Module) {
+	return instrument.For(c.module.Schema.Definition())
 }
 
 // assumes reports whether a parameter is that of an instrument.Assumption.
@@ -59,22 +74,22 @@ func (r *request) selected(f *form, values url.Values) (*selection, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &selection{certain: f.Name == batch.Register}
+	c := &selection{isNew: f.Name == batch.Register}
 	c.module, _ = typeapproval.Choose(all, "") // not every network has a default.
 	choose := func(id string) {
 		if at := slices.IndexFunc(all, func(m typeapproval.Module) bool { return m.Digest.String() == id }); at >= 0 {
 			c.module = all[at]
 		}
 	}
-	if f.Name != batch.Register {
+	if !c.isNew {
 		// Drafting reports a meter that is missing or unknown.
 		if p, err := r.setting(values); err == nil {
 			choose(p.Algorithm.String())
 			c.current = approval.Values(c.module.Schema.Parameters, p.Values)
-			c.hasLane = p.Site.GetLane() != 0
-			c.certain = true
+			c.setting = p
 		}
 	}
+	c.implied = c.module
 	choose(strings.TrimSpace(values.Get("module")))
 	return c, nil
 }
@@ -99,23 +114,29 @@ func (r *request) fitted(f *form, values url.Values) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
-	of, module := instrument.For(c.module.Schema.Definition())
+	of, module := c.instrument()
 	fitted := *f
 	fitted.fields = nil
 	for _, in := range f.fields {
 		switch in.Name {
 		case schemaFields.Name:
-			fitted.fields = append(fitted.fields, r.parameterFields(c, of, module)...)
+			fitted.fields = append(fitted.fields, r.parameterFields(c, in.section)...)
 			continue
 		case "lane":
-			if !module.OnRoad() && !c.hasLane && values.Get(in.Name) == "" {
+			if !module.OnRoad() && c.site().GetLane() == 0 && values.Get(in.Name) == "" {
 				continue
 			}
-		case "channels", "rate":
-			in.Required = f.Name == batch.Register && of.Name == ""
+		case "rate":
+			in.Required = c.isNew && of.Name == ""
+			in.Limits = r.rateLimits(c)
+		case "channels":
+			in.Required = c.isNew && of.Name == ""
 		case "module":
-			in.Required = f.Name == batch.Register && c.module.Digest.IsZero()
+			in.Required = c.isNew && c.implied.Digest.IsZero()
 			in.Refreshes = true
+		}
+		if !in.Required && in.Type != "checkbox" {
+			in.Empty = r.whenEmpty(in.Name, c)
 		}
 		fitted.fields = append(fitted.fields, in)
 	}
@@ -136,38 +157,57 @@ func parameterName(p approval.Field) string {
 	return parameterPrefix + digest.Plain([]byte(p.Name+"\x00"+p.Unit)).String()
 }
 
-func (r *request) parameterFields(c *selection, of *instrument.Instrument, m *instrument.Module) (fields []field) {
+// parameterFields returns the fields for the selected module's parameters. They are in the given section, unless they
+// are folded away.
+func (r *request) parameterFields(c *selection, section string) (fields []field) {
+	of, module := c.instrument()
 	if of.Session != nil {
-		return []field{text(stationKeyField)}
+		return within(section, r.stationKey(c))
 	}
 	for _, p := range slices.Concat(c.module.Schema.Parameters, c.contradicted()) {
-		in := field{Name: parameterName(p), Type: "text", parameter: p, label: p.Name}
-		if of.Name != "" {
-			in.label = cmp.Or(r.words["term."+p.Name], p.Name)
-		}
-		if p.Unit != "1" {
-			in.label += " (" + p.Unit + ")"
-		}
-		at := slices.IndexFunc(c.current, func(v approval.Value) bool { return v.Name == p.Name })
-		switch {
-		case !slices.Contains(c.module.Schema.Parameters, p):
-			in.hint = r.say("hint.contradicted", r.decimal(c.current[at].Readable()))
-		case at >= 0:
-			in.hint = r.say("hint.current", r.decimal(c.current[at].Readable()))
-		case slices.Contains(m.PerMeter, p.Name):
-			in.Required = c.certain
-		case c.assumes(p.Name):
-			in.Required = c.current != nil
-			in.hint = r.words["hint."+p.Name]
-		case c.certain:
-			in.hint = r.say("hint.typical")
-		}
-		if of.Name != "" && p.Name == statement.Spacing {
-			in = field{Name: spacingField, Type: "text", hint: in.hint}
+		in := r.parameterField(p, of.Name != "")
+		in.Limits = r.limits(&in, c)
+		r.settleEmpty(&in, c)
+
+		// Only a module that names the parameters of each meter implies that the others rarely change.
+		isRare := len(module.PerMeter) > 0 && !slices.Contains(module.PerMeter, p.Name) && !c.assumes(p.Name)
+		in.section = section
+		if isRare && !in.Required {
+			in.section = rareSection
 		}
 		fields = append(fields, in)
 	}
 	return fields
+}
+
+func (r *request) parameterField(p approval.Field, builtIn bool) field {
+	in := field{Name: parameterName(p), Type: "text", parameter: p, label: p.Name}
+	if builtIn {
+		in.label = cmp.Or(r.words["term."+p.Name], p.Name)
+		in.hint = r.words["hint."+p.Name]
+	}
+	switch {
+	case builtIn && p.Name == statement.Spacing:
+		return field{Name: spacingField, Type: "text", parameter: p}
+	case builtIn && slices.Contains(unusualUnits, p.Unit):
+		in.needsUnit = true
+		in.hint = strings.TrimSpace(in.hint + " " + r.say("hint.with-unit", r.say("units."+p.Unit)))
+	case p.Unit != "1":
+		in.label += " (" + symbol(p.Unit) + ")"
+	}
+	return in
+}
+
+// stationKey returns the field for a charging station's key, which only a meter that has one can keep.
+func (r *request) stationKey(c *selection) field {
+	before, _ := instrument.For(c.implied.Schema.Definition())
+	lacksKey := c.setting != nil && before.Session == nil
+	if c.isNew || lacksKey {
+		return text(stationKeyField).must()
+	}
+	in := text(stationKeyField)
+	in.Empty = r.say("empty.unchanged")
+	return in
 }
 
 // refuseStale records a fault for each value that was typed for a parameter that the selected module lacks, or has in
@@ -181,18 +221,12 @@ func (s *submission) refuseStale() {
 	}
 }
 
-var bareNumber = regexp.MustCompile(`^[-+−]?[\d.,]+([eE][-+]?\d+)?$`)
-
-// cell returns a field's heading and value in a table. A parameter without a unit gets the one in its label.
+// cell returns a field's heading and value in a table.
 func (s *submission) cell(f field) (heading, value string) {
-	value = s.text(f.Name)
-	if f.parameter.Name == "" {
-		return f.Name, value
+	if !strings.HasPrefix(f.Name, parameterPrefix) {
+		return f.Name, s.text(f.Name)
 	}
-	if unit := f.parameter.Unit; unit != "1" && unit != schema.Bits && bareNumber.MatchString(value) {
-		value += " " + unit
-	}
-	return "parameter " + f.parameter.Name, value
+	return "parameter " + f.parameter.Name, s.withUnit(f)
 }
 
 // fieldOf returns the name of the field that a table's fault names by its column.

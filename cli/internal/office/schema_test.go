@@ -94,7 +94,7 @@ func TestFormsFollowAModuleThroughAnUpgrade(t *testing.T) {
 	e.recordSetting("form/register", append(values, "channels=1"), 1, 10, 25, 80)
 
 	const change = "form/parameters"
-	page = e.do("it stays 10 mL", change, "meter=pump", second, "refresh=1")
+	page = e.do("it stays 10000 uL", change, "meter=pump", second, "refresh=1")
 	distance := e.labelled(page, "distance (m)")
 	microlitres := e.labelled(page, "pulse_volume (uL)")
 	e.do(`href="#`+distance, change, "meter=pump", second)
@@ -134,7 +134,7 @@ func TestAParameterMayHaveAnyName(t *testing.T) {
 func TestFormsOfBuiltInInstruments(t *testing.T) {
 	testtier.Integration(t)
 	e, n := startEmpty(t)
-	for name, label := range map[string]string{"speed": "Lane", "interval": "meter_constant (imp/kWh)",
+	for name, label := range map[string]string{"speed": "Lane", "interval": "Meter constant (imp/kWh)",
 		"ocmf": "Charging station's public key"} {
 		module := e.approveSchema(n, instrument.Named(name).Current().Definition)
 		e.labelled(e.do("Register", "form/register?"+module), label)
