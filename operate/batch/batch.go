@@ -12,6 +12,7 @@ package batch
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"runtime"
@@ -239,20 +240,33 @@ func (b Batch) EncodeWith(notes []*Note) ([]byte, error) {
 	return annotate(file, notes)
 }
 
-// Encode encodes signed statements, one per line. A single statement is encoded as its bare envelope.
+// Encode encodes signed statements, one per line. A single statement is encoded as its bare envelope. If only some
+// statements are signed, because the others need another signer, it encodes those as drafts.
 func (b Batch) Encode() ([]byte, error) {
 	if len(b) == 1 {
 		return b[0].Encode()
 	}
 	var file bytes.Buffer
+	signed := b.signatures() > 0
 	for i, e := range b {
 		line, err := e.Encode()
+		if signed && len(e.Signatures) == 0 {
+			line, err = json.Marshal(statement.Draft{PayloadType: e.PayloadType, Payload: e.Payload})
+		}
 		if err != nil {
 			return nil, fmt.Errorf("statement %d of %d: %w", i+1, len(b), err)
 		}
 		file.Write(append(line, '\n'))
 	}
 	return file.Bytes(), nil
+}
+
+// signatures counts the signatures of all statements.
+func (b Batch) signatures() (n int) {
+	for _, e := range b {
+		n += len(e.Signatures)
+	}
+	return n
 }
 
 // DraftWith is like Draft but adds notes for offline signers.

@@ -38,8 +38,10 @@ type Note struct {
 	// Responsible is the notified body that must sign, unless it is the only one. Authorities may sign instead.
 	Responsible string                   `json:"responsible,omitempty"`
 	Authorities []*recordv1.NotifiedBody `json:"authorities,omitempty"`
-	// Remarks name the responsible bodies, the decisions that are replaced and the periods that are corrected. Only the
-	// first statement carries them.
+	// Doubters are the notified bodies that must sign a doubt that continues theirs, unless the network has only one.
+	Doubters []string `json:"doubters,omitempty"`
+	// Remarks name the responsible bodies, the decisions that are replaced, the periods that are corrected and the
+	// doubts that are carried or ended. Only the first statement carries them.
 	Remarks []string `json:"remarks,omitempty"`
 	// Header is the header record of the block from which a recovery continues.
 	Header []byte `json:"header,omitempty"`

@@ -208,7 +208,7 @@ func (f *Folder) Pending(judge func(Found) (*Judge, error)) ([]*Pending, error) 
 
 // pending describes one statement or batch, combining the signatures of all its files.
 func (f *Folder) pending(files []Found, judge func(Found) (*Judge, error)) (*Pending, error) {
-	slices.SortStableFunc(files, func(a, b Found) int { return len(b.Batch[0].Signatures) - len(a.Batch[0].Signatures) })
+	slices.SortStableFunc(files, func(a, b Found) int { return b.Batch.signatures() - a.Batch.signatures() })
 	batches := make([]Batch, len(files))
 	p := &Pending{Files: make([]string, len(files)), Digest: files[0].Batch.Digest().String(), Place: PlaceRecorded,
 		Parties: []PendingParty{}}
@@ -261,9 +261,9 @@ func (f *Folder) pending(files []Found, judge func(Found) (*Judge, error)) (*Pen
 		}
 	}
 	var apart []string // files whose signatures still need merging
-	if len(merged[0].Signatures) > len(files[0].Batch[0].Signatures) {
+	if merged.signatures() > files[0].Batch.signatures() {
 		for _, file := range files {
-			if len(file.Batch[0].Signatures) > 0 {
+			if file.Batch.signatures() > 0 {
 				apart = append(apart, file.Path)
 			}
 		}

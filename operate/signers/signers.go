@@ -41,7 +41,7 @@ type Basis struct {
 	Certified *follower.Snapshot
 	// AsOf is when the configuration was in force according to a statement's file, or "".
 	AsOf string
-	// Hints, if not nil, is used in the absence of Certified.
+	// Hints, if not nil, is used in the absence of Certified. Its Doubters are always used.
 	Hints *Hints
 }
 
@@ -175,6 +175,15 @@ func KeysEver(ledger *follower.Snapshot, configurations []receipt.Stated,
 
 // Parties returns the parties that must sign a statement, with the state of their signatures.
 func (b *Basis) Parties(e *envelope.Envelope) ([]state.Party, error) {
+	parties, err := b.ledgerParties(e)
+	if err != nil || len(b.Doubters(e)) == 0 {
+		return parties, err
+	}
+	return b.doubterParties(e)
+}
+
+// ledgerParties returns the parties that the ledger's rules require, and verifies every signature.
+func (b *Basis) ledgerParties(e *envelope.Envelope) ([]state.Party, error) {
 	if b.Certified == nil && b.Hints != nil {
 		return (*b.Hints)[e.Digest()].parties(b.Config, e)
 	} else if b.Certified == nil {

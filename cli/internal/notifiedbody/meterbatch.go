@@ -95,6 +95,7 @@ wrong, such as one certificate for two meters, it asks for confirmation.`,
 	f.BoolVar(&m.keygen, "keygen", false, "generate missing meter keys, like \"lacre meter keygen\"")
 	m.Answers.Flags(f)
 	m.Answers.DelayFlag(f)
+	m.Answers.CarryFlag(f)
 	base.RareExcept(c, "for-all", "column", "ignore", "keygen", "sheet", "zone", "out", "network")
 	return c
 }

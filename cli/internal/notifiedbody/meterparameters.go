@@ -39,7 +39,10 @@ The new parameters apply to measurements captured from --at on. --at may be in
 the past, but not before the meter's newest measurement on the ledger when the
 statement is recorded. The default is now. For a meter in service that measured
 in the last 24 hours, it is a full hour one to two hours ahead, which leaves time
-to sign. Without a terminal, the default stays now, with a warning: give --at.`,
+to sign. Without a terminal, the default stays now, with a warning: give --at.
+
+If the old parameters are in doubt, a change of only the site or the seal
+carries the doubt. Any other change ends it, unless you give --carry-doubts.`,
 		Example: `  lacre meter parameters my-meter --seal 4712 --reason "loops replaced" --out parameters.json
   lacre meter parameters my-meter --parameter "channel_spacing=3 m" --reason "loops moved" --out parameters.json
   lacre meter parameters my-meter --module "speed 3.0.0" --parameter "channel_delay=0.5 ms" --out parameters.json`,
@@ -59,6 +62,7 @@ to sign. Without a terminal, the default stays now, with a warning: give --at.`,
 	f.StringVar(&reason, "reason", "", "`reason` to record on the ledger, at most 256 bytes")
 	p.declare(f)
 	d.Answers.DelayFlag(f)
+	d.Answers.CarryFlag(f)
 	base.Rare(c, "values", "latitude", "longitude", "lane", "network-id", string(drafting.OddDelay))
 	return c
 }

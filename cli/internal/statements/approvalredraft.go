@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/operate/batch"
 )
 
@@ -14,6 +15,7 @@ func NewRedraft(a *base.App) *cobra.Command {
 	var t base.Target
 	var at int64 // Unix nanoseconds
 	var out string
+	var answers Answered
 	c := &cobra.Command{
 		Use:   "redraft FILE",
 		Short: "Redraft statements that the ledger no longer accepts",
@@ -32,21 +34,24 @@ at least one hour. Statements that are already on the ledger are skipped.`,
 		Example: `  lacre statement redraft parameters.dsse --at 2026-03-05 --out parameters.json
   lacre statement redraft meters.dsse --out meters.json`,
 		Args: base.Exactly(1),
-		RunE: func(c *cobra.Command, args []string) error { return runRedraft(c.Context(), a, &t, args[0], at, out) },
+		RunE: func(c *cobra.Command, args []string) error {
+			return runRedraft(c.Context(), a, NewDesk(a, &t, answers), args[0], at, out)
+		},
 	}
 	t.Flags(c)
+	answers.CarryFlag(c.Flags())
 	base.MomentVar(c.Flags(), &at, "at",
 		"first capture time to which the changes apply (default: as in the old draft, if possible)")
 	c.Flags().StringVarP(&out, "out", "o", "", "`file` to write (default: stdout)")
 	return c
 }
 
-func runRedraft(ctx context.Context, a *base.App, t *base.Target, file string, at int64, out string) error {
+func runRedraft(ctx context.Context, a *base.App, desk *drafting.Desk, file string, at int64, out string) error {
 	b, err := batch.Read(file)
 	if err != nil {
 		return err
 	}
-	draft, err := NewDesk(a, t, Answered{}).Redraft(ctx, b, at)
+	draft, err := desk.Redraft(ctx, b, at)
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package statements
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -59,11 +60,17 @@ recorded but could not be compared, which can happen with --server alone.
 
 // explainUnsigned returns the error for a file that could not be read as signed statements.
 func explainUnsigned(err error, file string) error {
-	if b, draftErr := batch.Read(file); draftErr == nil && len(b[0].Signatures) == 0 {
-		return remedy.With(fmt.Errorf("%s is not a signed statement but an unsigned draft", file),
-			`sign it with "lacre statement sign `+shell.Quoted(file)+` --key KEY"`)
+	b, draftErr := batch.Read(file)
+	unsigned := slices.DeleteFunc(slices.Clone(b), func(e *envelope.Envelope) bool { return len(e.Signatures) > 0 })
+	switch {
+	case draftErr != nil || len(unsigned) == 0:
+		return remedy.With(err, "give the file that \"lacre statement sign\" wrote")
+	case len(unsigned) < len(b):
+		return remedy.With(fmt.Errorf("%s lacks the signatures of %d of its %d statements", file, len(unsigned), len(b)),
+			`"lacre statement pending `+shell.Quoted(file)+`" shows who must still sign`)
 	}
-	return remedy.With(err, "give the file that \"lacre statement sign\" wrote")
+	return remedy.With(fmt.Errorf("%s is not a signed statement but an unsigned draft", file),
+		`sign it with "lacre statement sign `+shell.Quoted(file)+` --key KEY"`)
 }
 
 // withRedraft adds the remedy to a refusal of the statements in a file, if they were overtaken.

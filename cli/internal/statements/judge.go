@@ -40,7 +40,9 @@ func (j *Judging) Flags(c *cobra.Command) {
 
 // Desk returns a desk that uses the flags to determine who may sign, and that talks to the user on stderr.
 func (j *Judging) Desk(a *base.App, answers Answered) *drafting.Desk {
-	return j.desk(terminal{a, answers})
+	desk := j.desk(terminal{a, answers})
+	desk.CarryDoubts = answers.carryDoubts
+	return desk
 }
 
 func (j *Judging) desk(user drafting.User) *drafting.Desk {

@@ -16,7 +16,7 @@ import (
 )
 
 // Answered holds the flags that answer confirmation questions in advance.
-type Answered struct{ oddDates, oddDelay, sharedCertificate, unseen bool }
+type Answered struct{ oddDates, oddDelay, sharedCertificate, unseen, carryDoubts bool }
 
 // Flags declares the flags that answer questions in advance.
 func (q *Answered) Flags(f *pflag.FlagSet) {
@@ -31,6 +31,12 @@ func (q *Answered) Flags(f *pflag.FlagSet) {
 func (q *Answered) DelayFlag(f *pflag.FlagSet) {
 	f.BoolVar(&q.oddDelay, string(drafting.OddDelay), false,
 		"continue even if the channel delay is too long for the sample rate")
+}
+
+// CarryFlag declares the flag with which the drafter of a meter's parameters keeps a doubt that they would end.
+func (q *Answered) CarryFlag(f *pflag.FlagSet) {
+	f.BoolVar(&q.carryDoubts, "carry-doubts", false,
+		"keep a doubt about the old parameters in force, even if the change affects the values")
 }
 
 func (q *Answered) given(a statement.Answer) bool {
@@ -59,7 +65,8 @@ func (t terminal) Unattended() bool { return !t.app.OnTerminal() }
 // onlyWarns reports whether a kind of question is printed as a warning instead of being asked.
 func (t terminal) onlyWarns(kind statement.Answer) bool {
 	switch kind {
-	case statement.Assumed: // a script that inherits a terminal and hides stderr must not wait for an answer
+	case statement.Assumed, drafting.EndsDoubt:
+		// A script that inherits a terminal and hides stderr must not wait for an answer.
 		return t.Unattended() || !screen.Of(t.app.Err).Terminal
 	case statement.OddNumbers, drafting.OddReport:
 		return t.Unattended()

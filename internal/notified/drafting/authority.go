@@ -62,10 +62,12 @@ func (d *Desk) basisFor(ctx context.Context, drafted *signers.Basis, all batch.B
 		if err == nil {
 			err = loadFor(ctx, snapshot, all.Messages())
 		}
+		if err == nil {
+			basis, err = d.inForceFor(ctx, snapshot, all)
+		}
 		if err != nil {
 			return nil, &UnknownInForceError{err}
 		}
-		basis = signers.InForce(snapshot)
 	default:
 		newest, err := d.Authority.newest(drafted, all)
 		if err != nil {
@@ -142,8 +144,9 @@ func (d *Desk) provenBy(b batch.Batch, notes []*batch.Note) (newest *signers.Bas
 	if newest != nil {
 		newest.Hints = &signers.Hints{}
 		for i, n := range notes[:min(len(notes), len(b))] {
-			if n != nil && (n.Responsible != "" || n.Authorities != nil) {
-				(*newest.Hints)[b[i].Digest()] = signers.Hint{Responsible: n.Responsible, Authorities: n.Authorities}
+			if n != nil {
+				(*newest.Hints)[b[i].Digest()] = signers.Hint{Responsible: n.Responsible, Authorities: n.Authorities,
+					Doubters: n.Doubters}
 			}
 		}
 	}
@@ -153,24 +156,27 @@ func (d *Desk) provenBy(b batch.Batch, notes []*batch.Note) (newest *signers.Bas
 // Pending lists the statements of a folder with their signatures and the next step. With Authority.Online it also
 // compares them with the ledger.
 func (d *Desk) Pending(ctx context.Context, folder *batch.Folder) ([]*batch.Pending, error) {
-	var inForce *signers.Basis
+	var certified *follower.Snapshot
 	place := func(*envelope.Envelope) (string, error) { return batch.PlaceUnknown, nil }
 	if d.Authority.Online && len(folder.Files) > 0 {
 		ledger, chronicle, err := d.followSubjects(ctx, folder)
 		if err != nil {
 			return nil, err
 		}
-		inForce = signers.InForce(ledger)
+		certified = ledger
 		on := func(subject string) []receipt.Stated { return chronicle.On(subject, ledger.Head().Height) }
 		place = func(e *envelope.Envelope) (string, error) { return batch.PlaceOn(ledger, on, e) }
 	}
 	return folder.Pending(func(f batch.Found) (*batch.Judge, error) {
-		basis := inForce
-		if basis == nil {
-			var err error
-			if basis, err = d.basisFor(ctx, d.provenBy(f.Batch, f.Notes), f.Batch); err != nil {
-				d.note("%s: %v", f.Path, err)
-			}
+		var basis *signers.Basis
+		var err error
+		if certified != nil {
+			basis, err = d.inForceFor(ctx, certified, f.Batch)
+		} else {
+			basis, err = d.basisFor(ctx, d.provenBy(f.Batch, f.Notes), f.Batch)
+		}
+		if err != nil {
+			d.note("%s: %v", f.Path, err)
 		}
 		return &batch.Judge{Place: place, Parties: func(e *envelope.Envelope) ([]state.Party, error) {
 			if basis == nil {

@@ -15,6 +15,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
@@ -151,9 +153,13 @@ func (d *Desk) conflicts(ctx context.Context, b batch.Batch, messages []proto.Me
 		return nil, err
 	}
 
-	var found []conflict
+	found, err := d.unsignedDoubts(ctx, ledger, b)
+	if err != nil {
+		return nil, err
+	}
+	height = ledger.Head().Height
 	for _, id := range slices.Sorted(maps.Keys(meters)) {
-		recorded := chronicle.OnAny(ledger.Head().Height, history.SubjectsAbout(id)...)
+		recorded := chronicle.OnAny(height, subjectsOn(id, chronicle.On(record.SubjectMeter(id), height), meters[id])...)
 		own, err := conflictsOn(id, recorded, meters[id], pending)
 		if err != nil {
 			return nil, fmt.Errorf("meter %s: %w", id, err)
@@ -161,6 +167,19 @@ func (d *Desk) conflicts(ctx context.Context, b batch.Batch, messages []proto.Me
 		found = append(found, own...)
 	}
 	return found, nil
+}
+
+// subjectsOn returns the subjects of a meter's chain and corrections, of the doubts about the statements of that chain,
+// and of the file's own statements.
+func subjectsOn(id string, chain []receipt.Stated, own []proto.Message) []string {
+	subjects := []string{record.SubjectMeter(id), record.SubjectCorrection(id)}
+	for _, st := range chain {
+		subjects = append(subjects, record.SubjectDoubt(record.SubjectStatement(st.Envelope.Digest())))
+	}
+	for _, m := range own {
+		subjects = append(subjects, headerOf(m).GetSubject())
+	}
+	return subjects
 }
 
 // certifiedSince is like Network.Certified, but waits until the replica has the block at a height.
@@ -181,7 +200,7 @@ func (d *Desk) certifiedSince(ctx context.Context, network digest.Digest, height
 }
 
 // metersAtRisk returns the messages by meter, for the meters on which they may have a conflict. New parameters have
-// none on a meter that was never corrected, so the histories of a large fleet need not be read.
+// none unless [timeline.AtRisk] finds their meter, so the histories of a large fleet need not be read.
 func metersAtRisk(ctx context.Context, ledger *follower.Snapshot,
 	messages []proto.Message) (map[string][]proto.Message, error) {
 	if err := loadFor(ctx, ledger, messages); err != nil {
@@ -201,6 +220,10 @@ func metersAtRisk(ctx context.Context, ledger *follower.Snapshot,
 	}
 	delete(byMeter, "") // doubts about statements that set no parameters
 
+	doubtedOrCorrected, err := timeline.AtRisk(ctx, ledger, parametersAmong(messages))
+	if err != nil {
+		return nil, err
+	}
 	for id, own := range byMeter {
 		meter, err := state.GetMeter(ledger, id)
 		if err != nil {
@@ -208,7 +231,9 @@ func metersAtRisk(ctx context.Context, ledger *follower.Snapshot,
 		}
 		p, _ := own[0].(*recordv1.MeterParameters)
 		role, _ := timeline.RoleOf(p.GetReason())
-		if meter == nil || meter.GetLastCorrection() == nil && len(own) == 1 && p != nil && role == "" {
+		onlyChange := len(own) == 1 && p != nil && role == ""
+		harmless := onlyChange && doubtedOrCorrected[id] == nil
+		if meter == nil || harmless {
 			delete(byMeter, id)
 		}
 	}

@@ -2,10 +2,8 @@ package drafting
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -13,7 +11,6 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
-	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -23,10 +20,10 @@ import (
 
 // This file finds statements that the ledger accepts, but that undo the work of another examiner:
 //
-//   - A continuation and the version that it continues have different doubts.
+//   - A version loses a doubt about the version before it, or carries one that was lifted.
 //   - New parameters copy a version that was cancelled, or corrected to an earlier one, while they were a draft.
 //
-// Source: docs/adr/0057-how-old-parameters-are-corrected.md.
+// Source: docs/adr/0057-how-old-parameters-are-corrected.md, docs/adr/0073-a-copied-field-keeps-its-doubts.md.
 
 // A conflict is a statement of a file that undoes the work of another examiner, or is undone by it.
 type conflict struct {
@@ -51,11 +48,10 @@ func refused(cause error, advice string) conflict {
 type overlay struct {
 	*timeline.Timeline
 	id       string
-	own      map[digest.Digest]bool     // the file's statements
-	pending  map[digest.Digest]bool     // those that are not recorded yet
-	indexes  map[digest.Digest]uint64   // of the recorded statements
-	subjects map[string]bool            // of the file's statements
-	doubts   map[string]*recordv1.Doubt // the newest, by what they are about
+	own      map[digest.Digest]bool   // the file's statements
+	pending  map[digest.Digest]bool   // those that are not recorded yet
+	indexes  map[digest.Digest]uint64 // of the recorded statements
+	subjects map[string]bool          // of the file's statements
 }
 
 // conflictsOn returns the conflicts between a file's statements on a meter and the recorded ones. With pending, it
@@ -76,14 +72,9 @@ var errNotNext = errors.New("another statement was recorded first")
 
 func newOverlay(id string, recorded []receipt.Stated, own []proto.Message, pending bool) (*overlay, error) {
 	o := &overlay{id: id, own: map[digest.Digest]bool{}, pending: map[digest.Digest]bool{},
-		indexes: map[digest.Digest]uint64{}, subjects: map[string]bool{}, doubts: map[string]*recordv1.Doubt{}}
+		indexes: map[digest.Digest]uint64{}, subjects: map[string]bool{}}
 	sequences := make(map[string]uint64) // of the newest statement on each subject
-	add := func(m proto.Message) {
-		sequences[headerOf(m).GetSubject()] = headerOf(m).GetSequence()
-		if doubt, ok := m.(*recordv1.Doubt); ok {
-			o.doubts[doubt.GetAbout()] = doubt
-		}
-	}
+	add := func(m proto.Message) { sequences[headerOf(m).GetSubject()] = headerOf(m).GetSequence() }
 	for _, st := range recorded {
 		m, err := receipt.DecodeOnMeter(st.Envelope)
 		if err != nil {
@@ -114,124 +105,125 @@ func newOverlay(id string, recorded []receipt.Stated, own []proto.Message, pendi
 	return o, err
 }
 
-// doubtAbout returns the newest doubt about a version, or nil.
-func (o *overlay) doubtAbout(v *timeline.Version) *recordv1.Doubt {
-	return o.doubts[record.SubjectStatement(v.Statement)]
-}
-
 // ownDoubtAbout reports whether the newest doubt about a version is in the file.
 func (o *overlay) ownDoubtAbout(v *timeline.Version) bool {
-	doubt := o.doubtAbout(v)
-	return doubt != nil && o.own[envelopeOf(doubt).Digest()]
+	doubt := o.DoubtAbout(v)
+	return doubt.Envelope != nil && o.own[doubt.Envelope.Digest()]
 }
 
-// inheritsDoubt reports whether a recorded version is in doubt only because a correction passed a doubt on to it. Such
-// a doubt is recorded before its version.
-func (o *overlay) inheritsDoubt(v *timeline.Version) bool {
-	doubt := o.doubtAbout(v)
-	return len(doubt.GetSpans()) > 0 && o.indexes[envelopeOf(doubt).Digest()] < o.indexes[v.Statement]
-}
-
-// uncovered returns the spans in doubt about v that are not in doubt about other, for captures from a time on.
-func (o *overlay) uncovered(v, other *timeline.Version, fromUnixNano int64) []*recordv1.CaptureSpan {
-	return spansOutside(o.doubtAbout(v).GetSpans(), o.doubtAbout(other).GetSpans(), fromUnixNano)
-}
-
-// spansOutside returns the spans that, from a time on, are not within one of the others.
-func spansOutside(spans, others []*recordv1.CaptureSpan, fromUnixNano int64) []*recordv1.CaptureSpan {
-	rest := func(s *recordv1.CaptureSpan) receipt.Span {
-		until := cmp.Or(s.GetUntilUnixNano(), math.MaxInt64)
-		return receipt.Span{From: max(s.GetFromUnixNano(), fromUnixNano), Until: until}
-	}
-	return slices.DeleteFunc(slices.Clone(spans), func(s *recordv1.CaptureSpan) bool {
-		contains := func(other *recordv1.CaptureSpan) bool { return rest(other).And(rest(s)) == rest(s) }
-		return rest(s).Empty() || slices.ContainsFunc(others, contains)
-	})
-}
-
-// escapes finds the continuations in the file whose doubts differ from those of the version that they continue.
+// escapes finds the versions in the file that lose a doubt, or that carry one which has been lifted.
 func (o *overlay) escapes() (found []conflict) {
-	for _, next := range o.Versions {
-		v := o.Previous(next)
-		if !o.own[next.Statement] || next.Carrier || v == nil || v.Setting != next.Setting {
+	for _, v := range o.Versions {
+		if !o.own[v.Statement] || v.Carrier {
 			continue
 		}
-		missing := o.uncovered(v, next, next.From)
-		lifted := o.ownDoubtAbout(next) && len(o.uncovered(next, v, next.From)) > 0
+		h := o.HandoverTo(v)
+		carried := timeline.Spans(o.DoubtAbout(v).GetSpans()).Since(v.From)
+		lifted := o.ownDoubtAbout(v) && len(carried.Without(h.Spans)) > 0
 		switch {
-		case len(missing) == 0 && !lifted:
-		case o.pending[next.Statement]:
-			found = append(found, refused(fmt.Errorf("the doubts about statement %d of meter %s have changed since this "+
-				"correction was drafted", v.Number, o.id), `draft the correction again with "lacre meter correct"`))
-		case len(missing) > 0:
-			found = append(found, conflict{err: remedy.With(o.notDoubted(v, next), o.doubtCommands(v, missing))})
+		case len(h.Lost) == 0 && !lifted:
+		case o.pending[v.Statement]:
+			found = append(found, o.outdated(h))
+		case len(h.Lost) > 0:
+			found = append(found, o.notDoubted(h).recorded())
 		default:
-			found = append(found, conflict{err: remedy.With(o.stillDoubted(v, next), o.doubtCommands(next, nil))})
+			found = append(found, o.stillDoubted(h.From, v).recorded())
 		}
 	}
 	return found
 }
 
-// incompleteDoubts finds the doubts in the file that miss a continuation of their statement.
+// outdated returns the conflict of a pending version whose doubts are not those of the version before it.
+func (o *overlay) outdated(h timeline.Handover) conflict {
+	changed := fmt.Errorf("the doubts about statement %d of meter %s have changed since this file was drafted",
+		h.From.Number, o.id)
+	switch {
+	case h.To.Setting != h.To.Number:
+		return refused(changed, `draft the correction again with "lacre meter correct"`)
+	case len(h.Lost) > 0:
+		return conflict{fmt.Errorf("not submitted: %w", h.Refusal(o.id)), true}
+	}
+	return refused(changed, "draft the change again with the command or the form that made it")
+}
+
+// incompleteDoubts finds the doubts in the file, and their ends, that miss a later version.
 func (o *overlay) incompleteDoubts() (found []conflict) {
 	for _, v := range o.Versions {
-		if !o.ownDoubtAbout(v) || o.own[v.Statement] {
+		if !o.ownDoubtAbout(v) || o.own[v.Statement] || v.Carrier {
 			continue
 		}
-		doubt := o.doubtAbout(v)
-		for _, number := range o.Continuations(v.Number) {
-			next := o.Numbered(number)
-			if o.subjects[record.SubjectDoubt(record.SubjectStatement(next.Statement))] {
-				break // the ledger orders that doubt, and it is compared with the later continuations
-			}
-			missing := o.uncovered(v, next, next.From)
-			var cause error
-			switch {
-			case len(missing) > 0:
-				cause = o.notDoubted(v, next)
-			case len(doubt.GetSpans()) == 0 && o.inheritsDoubt(next):
-				cause = o.stillDoubted(v, next)
-			default:
-				continue
-			}
-			if o.pending[envelopeOf(doubt).Digest()] {
-				return []conflict{refused(cause, `draft the doubt again with "lacre meter doubt"`)}
-			}
-			found = append(found, conflict{err: remedy.With(cause, o.doubtCommands(v, missing))})
+		doubt := o.DoubtAbout(v)
+		find := o.missedByDoubt
+		if len(doubt.GetSpans()) == 0 {
+			find = o.missedByEnd
+		}
+		switch missed := find(v); {
+		case missed == nil:
+		case o.pending[doubt.Envelope.Digest()]:
+			return []conflict{refused(missed.cause, `draft the doubt again with "lacre meter doubt"`)}
+		default:
+			found = append(found, missed.recorded())
+		}
+	}
+	return found
+}
+
+// hasDoubtAbout reports whether the file has a doubt about a version. The ledger orders that doubt, and it is compared
+// with the later versions separately.
+func (o *overlay) hasDoubtAbout(v *timeline.Version) bool {
+	return o.subjects[record.SubjectDoubt(v.Subject())]
+}
+
+// missedByDoubt returns the first version that loses a period which the newest doubt about v adds, or nil.
+func (o *overlay) missedByDoubt(v *timeline.Version) *omission {
+	for next := o.Next(v); next != nil && !o.hasDoubtAbout(next); next = o.Next(next) {
+		h := o.HandoverTo(next)
+		older := h.Lost.Without(o.AddedBy(v))
+		if h.Lost = h.Lost.Without(older); len(h.Lost) > 0 {
+			return o.notDoubted(h)
+		}
+		if !h.Copy {
 			break
 		}
 	}
-	return found
+	return nil
 }
 
-func (o *overlay) notDoubted(v, next *timeline.Version) error {
-	return fmt.Errorf("the doubt about statement %d of meter %s does not cover statement %d, in which a correction "+
-		"continues it", v.Number, o.id, next.Number)
-}
-
-func (o *overlay) stillDoubted(v, next *timeline.Version) error {
-	return fmt.Errorf("the end of the doubt about statement %d of meter %s does not cover statement %d, in which a "+
-		"correction continues it", v.Number, o.id, next.Number)
-}
-
-// doubtCommands returns the remedy that puts spans of a version and of its continuations in doubt. Without spans, it
-// lifts their doubts.
-func (o *overlay) doubtCommands(v *timeline.Version, spans []*recordv1.CaptureSpan) string {
-	command := func(flags string) string {
-		return fmt.Sprintf(`"lacre meter doubt %s --statement %d %s --reason TEXT"`, o.id, v.Number, flags)
-	}
-	if len(spans) == 0 {
-		return "the file is recorded; now also record " + command("--none")
-	}
-	var commands []string
-	for _, s := range spans {
-		flags := "--from " + notation.Moment(s.GetFromUnixNano())
-		if s.GetUntilUnixNano() != 0 {
-			flags += " --until " + notation.Moment(s.GetUntilUnixNano())
+// missedByEnd returns the first version that still carries the lifted doubt about v, or nil.
+func (o *overlay) missedByEnd(v *timeline.Version) *omission {
+	later, _ := liftedWith(o.Timeline, v)
+	for _, next := range later {
+		if o.hasDoubtAbout(next) {
+			break
 		}
-		commands = append(commands, command(flags))
+		if o.OnlyCarried(next) {
+			return o.stillDoubted(v, next)
+		}
 	}
-	return "the file is recorded; now also record " + strings.Join(commands, ", then ")
+	return nil
+}
+
+// An omission is a version whose doubts are wrong, with the command lines that repair them.
+type omission struct {
+	cause    error
+	commands []string
+}
+
+// recorded returns the conflict of a file that is recorded.
+func (m *omission) recorded() conflict {
+	advice := `the file is recorded; now also record "` + strings.Join(m.commands, `", then "`) + `"`
+	return conflict{err: remedy.With(m.cause, advice)}
+}
+
+func (o *overlay) notDoubted(h timeline.Handover) *omission {
+	return &omission{fmt.Errorf("the doubt about statement %d of meter %s does not cover statement %d, which %s",
+		h.From.Number, o.id, h.To.Number, h.Cause()), h.Commands(o.id)}
+}
+
+func (o *overlay) stillDoubted(v, next *timeline.Version) *omission {
+	command := fmt.Sprintf("lacre meter doubt %s --statement %d --none --reason TEXT", o.id, next.Number)
+	return &omission{fmt.Errorf("the end of the doubt about statement %d of meter %s does not cover statement %d, which "+
+		"carries it", v.Number, o.id, next.Number), []string{command}}
 }
 
 // copies finds new parameters and a correction of the version before them that were drafted at the same time, if one

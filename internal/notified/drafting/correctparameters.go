@@ -126,10 +126,6 @@ func (d *Desk) draftRepair(ctx context.Context, life *MeterLife, mistake Mistake
 	if last := settings[len(settings)-1]; last.From > now.UnixNano() && len(r.carriers) > 0 {
 		d.note("warning: after this correction, the scheduled statement %d can no longer be cancelled", last.Number)
 	}
-	if len(settings) > 1 {
-		d.note("warning: only statement %d is corrected. If another statement has the same mistake, correct it "+
-			"afterwards in the same way", r.named.Setting)
-	}
 	if err := d.askAboutParameters(b, known); err != nil {
 		return nil, err
 	}
@@ -280,15 +276,17 @@ func (d *Desk) statementsOf(ctx context.Context, r *repair) ([]proto.Message, er
 		lifts = append(lifts, &recordv1.Doubt{Header: headerAfter(guard), About: guard.GetAbout(),
 			Reason: fmt.Sprintf("the correction of statement %d is finished", r.named.Setting)})
 	}
-	inherited, err := r.inheritedDoubt(versions[len(versions)-1])
-	if err != nil {
-		return nil, err
-	}
-	if len(inherited.GetSpans()) > 0 {
-		doubts = append(doubts, inherited)
-	}
+	var pending batch.Batch
 	for _, m := range versions {
 		added = append(added, m)
+		pending = append(pending, envelopeOf(m))
+	}
+	after, err := r.life.timeline(pending...)
+	if err != nil {
+		return nil, r.refusal(err)
+	}
+	if h := after.HandoverTo(after.Newest()); len(h.Spans) > 0 {
+		doubts = append(doubts, carriedDoubt(r.life.Snapshot, h))
 	}
 	// Every version gets its own correction, because verifiers of release 0.3.0 do not follow one to the next.
 	for _, v := range r.before.Versions {
@@ -309,20 +307,6 @@ func (d *Desk) statementsOf(ctx context.Context, r *repair) ([]proto.Message, er
 func (r *repair) doubtAbout(m *recordv1.MeterParameters, reason string) *recordv1.Doubt {
 	about := record.SubjectStatement(envelopeOf(m).Digest())
 	return &recordv1.Doubt{Header: firstHeader(r.life.Snapshot, record.SubjectDoubt(about)), About: about, Reason: reason}
-}
-
-// inheritedDoubt returns the doubt that the final version takes over from the version that it continues.
-func (r *repair) inheritedDoubt(final *recordv1.MeterParameters) (*recordv1.Doubt, error) {
-	newest := r.before.Newest()
-	old, err := state.GetDoubts(r.life.Snapshot, record.SubjectStatement(newest.Statement))
-	doubt := r.doubtAbout(final, fmt.Sprintf("continues the doubt about statement %d", newest.Setting))
-	for _, span := range old.GetSpans() {
-		if until := span.GetUntilUnixNano(); until == 0 || until > r.AtUnixNano {
-			from := max(span.GetFromUnixNano(), r.AtUnixNano)
-			doubt.Spans = append(doubt.Spans, &recordv1.CaptureSpan{FromUnixNano: from, UntilUnixNano: until})
-		}
-	}
-	return doubt, err
 }
 
 // verify checks that the statements give every recorded version exactly the values that decide found.

@@ -74,6 +74,9 @@ type Desk struct {
 	UsualPolicy string
 	// Submitting is set if the front end submits immediately after signing, so the user needs no advice on that.
 	Submitting bool
+	// CarryDoubts keeps a doubt about a meter's parameters in force although a change on which a value depends replaces
+	// them.
+	CarryDoubts bool
 	// Authority determines who may sign.
 	Authority Authority
 }

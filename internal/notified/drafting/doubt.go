@@ -1,19 +1,22 @@
 package drafting
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/objections/timeline"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/correct"
 	"github.com/lacre-metrology/lacre/platform/follower"
@@ -51,15 +54,23 @@ func (d *Desk) DraftDoubt(ctx context.Context, doubt Doubt) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
+	_, issued, err := readUntil(ledger)
+	if err != nil {
+		return nil, err
+	}
 	var messages []proto.Message
 	var who []string
-	for _, about := range subjects {
+	for i, about := range subjects {
 		subject := record.SubjectDoubt(about)
 		place, err := placeOn(ledger, subject)
 		if err != nil {
 			return nil, err
 		}
-		m, err := correct.Doubt(about, chronicle.On(subject, ledger.Head().Height), span, doubt.Reason, place, time.Now())
+		reason := doubt.Reason
+		if i > 0 && !doubt.None {
+			reason = timeline.WithRole(reason, timeline.ContinuationRole, doubt.Statement)
+		}
+		m, err := correct.Doubt(about, chronicle.On(subject, ledger.Head().Height), span, reason, place, issued)
 		if err != nil {
 			return nil, err
 		}
@@ -96,14 +107,14 @@ func (d *Desk) doubted(ctx context.Context, doubt Doubt) ([]string, *history.Chr
 	}
 	subjects := []string{record.SubjectMeter(doubt.Meter)}
 	if doubt.Statement != 0 {
-		subjects, err = doubtedStatements(life, doubt)
+		subjects, err = d.doubtedStatements(life, doubt)
 	}
 	return subjects, life.Chronicle, life.Snapshot, err
 }
 
-// doubtedStatements returns the subjects of a doubted statement and of the versions that continue it. To lift a doubt,
-// it returns those that are in doubt, or else only the statement's own.
-func doubtedStatements(life *MeterLife, doubt Doubt) ([]string, error) {
+// doubtedStatements returns the subjects of a doubted statement and of the later versions that copy it. To lift a
+// doubt, it returns those that are in doubt because of that statement, or else only the statement's own.
+func (d *Desk) doubtedStatements(life *MeterLife, doubt Doubt) ([]string, error) {
 	st, err := correct.Numbered(life.Stated(), doubt.Meter, doubt.Statement)
 	if err != nil {
 		return nil, err
@@ -112,25 +123,59 @@ func doubtedStatements(life *MeterLife, doubt Doubt) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := []string{record.SubjectStatement(st.Envelope.Digest())}
-	for _, number := range t.Continuations(doubt.Statement) {
-		all = append(all, record.SubjectStatement(t.Numbered(number).Statement))
+	named := []string{record.SubjectStatement(st.Envelope.Digest())}
+	v := t.Numbered(doubt.Statement)
+	if v == nil || v.Carrier {
+		return named, nil
 	}
 	if !doubt.None {
-		return all, nil
+		return append(named, d.copiesWithin(t, v, doubt.UntilUnixNano)...), nil
+	}
+
+	later, kept := liftedWith(t, v)
+	if kept != nil {
+		d.note("warning: statement %d stays in doubt, because a separate doubt names it", kept.Number)
 	}
 	var inDoubt []string
-	for _, about := range all {
-		doubts, err := state.GetDoubts(life.Snapshot, about)
-		if err != nil {
-			return nil, err
-		}
-		if len(doubts.GetSpans()) > 0 {
-			inDoubt = append(inDoubt, about)
+	for _, lifted := range append([]*timeline.Version{v}, later...) {
+		if len(t.DoubtAbout(lifted).GetSpans()) > 0 {
+			inDoubt = append(inDoubt, lifted.Subject())
 		}
 	}
 	if len(inDoubt) == 0 {
-		return all[:1], nil
+		return named, nil
 	}
 	return inDoubt, nil
+}
+
+// copiesWithin returns the subjects of the copies of v that begin before the end of a doubt, which may be 0. It notes
+// each of them, and the first version that the doubt does not cover.
+func (d *Desk) copiesWithin(t *timeline.Timeline, v *timeline.Version, untilUnixNano int64) (subjects []string) {
+	until := cmp.Or(untilUnixNano, math.MaxInt64)
+	for next := t.Next(v); next != nil && next.From < until; next = t.Next(next) {
+		if !t.Copies(next) {
+			d.note("warning: the doubt does not cover statement %d, which changes the parameters from %s on; if that "+
+				"statement keeps the doubted value, doubt it too", next.Number, notation.Second(next.From))
+			break
+		}
+		d.note("the doubt also covers statement %d, which copies the values of statement %d", next.Number, v.Number)
+		subjects = append(subjects, next.Subject())
+	}
+	return subjects
+}
+
+// liftedWith returns the later versions whose doubts end together with those about v. kept is the first version that
+// has a separate doubt, or nil. A doubt lists only periods, so that version keeps all of them, and so do later ones.
+func liftedWith(t *timeline.Timeline, v *timeline.Version) (later []*timeline.Version, kept *timeline.Version) {
+	for next := t.Next(v); next != nil; next = t.Next(next) {
+		doubt := t.DoubtAbout(next)
+		if doubt.Envelope == nil && !t.Copies(next) {
+			break
+		}
+		if len(doubt.GetSpans()) > 0 && next.Setting != v.Setting && !t.OnlyCarried(next) {
+			return later, next
+		}
+		later = append(later, next)
+	}
+	return later, nil
 }

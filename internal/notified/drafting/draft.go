@@ -2,6 +2,7 @@ package drafting
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -64,6 +65,9 @@ func (d *Desk) noted(ctx context.Context, known *batch.Known, messages []proto.M
 		return nil, nil, err
 	}
 	d.notePeriods(ctx, ledger, b, notes[0])
+	if err := d.noteDoubts(ctx, ledger, b, notes); err != nil {
+		return nil, nil, fmt.Errorf("read the doubts about the old parameters: %w", err)
+	}
 	if file, err = batch.Annotate(file, notes); err != nil {
 		return nil, nil, err
 	}
@@ -122,6 +126,8 @@ func (d *Desk) Redraft(ctx context.Context, b batch.Batch, atUnixNano int64) (*D
 	if err != nil {
 		return nil, err
 	}
+	b, carried := withoutCarried(b)
+	old := b
 	past, err := d.pastOf(ctx, network, b)
 	if err != nil {
 		return nil, err
@@ -145,6 +151,9 @@ func (d *Desk) Redraft(ctx context.Context, b batch.Batch, atUnixNano int64) (*D
 	again := batch.Again{Ledger: ledger, Meters: known.Meters, NetworkID: network, Now: now, AtUnixNano: atUnixNano}
 	drafted, err := again.Draft(b)
 	if err != nil {
+		return nil, err
+	}
+	if drafted, err = d.carryAgain(ctx, ledger, old, drafted, carried); err != nil {
 		return nil, err
 	}
 	if err := d.checkConflicts(ctx, drafted); err != nil {

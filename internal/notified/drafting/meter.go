@@ -260,6 +260,9 @@ func (d *Desk) DraftBatch(ctx context.Context, t Batch) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
+	if messages, err = d.carryDoubts(ctx, ledger, messages, nil); err != nil {
+		return nil, err
+	}
 	draft, b, err := d.noted(ctx, known, messages)
 	if err != nil {
 		return nil, err

@@ -77,7 +77,11 @@ func (d *Desk) DraftParameters(ctx context.Context, p Parameters) (*Draft, error
 	if err := d.askAboutParameters(batch.Batch{envelopeOf(m)}, known); err != nil {
 		return nil, err
 	}
-	return d.Noted(ctx, known, m)
+	messages, err := d.carryDoubts(ctx, l.Snapshot, []proto.Message{m}, nil)
+	if err != nil {
+		return nil, err
+	}
+	return d.Noted(ctx, known, messages...)
 }
 
 // applyTo returns old with the fields that p names, and the approval of the resulting module if there is one.

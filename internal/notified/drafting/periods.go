@@ -2,7 +2,6 @@ package drafting
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -12,7 +11,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/objections/timeline"
@@ -121,6 +119,7 @@ func (s *summariser) periods() (phrases []Phrase) {
 			continue
 		}
 		phrases = append(phrases, s.periodsOf(id, s.revisions[id])...)
+		phrases = append(phrases, s.copiesLeft(id, s.revisions[id])...)
 	}
 	if complete && len(phrases) > 0 {
 		phrases = append(phrases, Phrase{key: "other periods"})
@@ -149,13 +148,49 @@ func (s *summariser) periodsOf(id string, r *revision) (phrases []Phrase) {
 	return phrases
 }
 
+// copiesLeft returns a warning for each statement that keeps a value which the file corrects in a version next to it.
+// Only the examiner knows whether that value was copied, or was right for its own period.
+func (s *summariser) copiesLeft(id string, r *revision) (phrases []Phrase) {
+	left := make(map[uint64][]Phrase) // the values, by setting
+	for _, v := range r.before.Versions {
+		for _, wrong := range s.correctedIn(r, v) {
+			isField := func(p Phrase) bool { return p.values["field"] == wrong.values["field"] }
+			for _, step := range []func(*timeline.Version) *timeline.Version{r.before.Previous, r.before.Next} {
+				for other := step(v); other != nil; other = step(other) {
+					if slices.ContainsFunc(s.differences("change", v.Values, other.Values), isField) {
+						break
+					}
+					if !slices.ContainsFunc(slices.Concat(s.correctedIn(r, other), left[other.Setting]), isField) {
+						left[other.Setting] = append(left[other.Setting], wrong)
+					}
+				}
+			}
+		}
+	}
+	for _, setting := range slices.Sorted(maps.Keys(left)) {
+		phrases = append(phrases, Phrase{"copy left", with{"who": s.named(record.SubjectMeter(id)),
+			"statement": int(setting), "list": left[setting]}})
+	}
+	return phrases
+}
+
+// correctedIn lists the values of a version that a revision replaces. The list is empty for a carrier, and for a version
+// that the revision cancels.
+func (s *summariser) correctedIn(r *revision, v *timeline.Version) []Phrase {
+	after := r.after.Numbered(v.Number)
+	if v.Carrier || after == nil || after.Values.Statement == v.Values.Statement {
+		return nil
+	}
+	return s.differences("same value", v.Values, after.Values)
+}
+
 // during names a period of a meter's life. Either end may be 0, which leaves it open.
 func during(from, until int64) Phrase {
-	key := fmt.Sprint("open ", until == 0)
+	p := spanPhrase(from, until)
 	if from == 0 {
-		key = "registered, " + key
+		p.key = "registered, " + p.key
 	}
-	return Phrase{key, with{"from": notation.Second(from), "until": notation.Second(until)}}
+	return p
 }
 
 // boundaries returns the times at which the parameters may change for more than a nanosecond, in order.

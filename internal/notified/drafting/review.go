@@ -6,6 +6,7 @@ import (
 	"crypto"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/approval"
@@ -13,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/review/configdiff"
@@ -260,17 +262,39 @@ func (r *Review) Confirm(typed string) error {
 // ErrNotConfirmed reports a call of [Review.Sign] without a successful [Review.Confirm].
 var ErrNotConfirmed = errors.New("not signed: the statement's digest was not confirmed")
 
-// Sign adds a signature to each statement. It refuses a key that may not sign. name identifies the key in errors.
+// Sign adds a signature to each statement that needs the key. It refuses a key that may not sign. name identifies the
+// key in errors.
 func (r *Review) Sign(name string, signer crypto.Signer) error {
 	if !r.confirmed {
 		return ErrNotConfirmed
 	}
-	for _, e := range r.batch {
+	key, err := statement.VerifierKey(signer.Public())
+	if err != nil {
+		return err
+	}
+	for _, e := range r.shareOf(key) {
 		if err := signers.Sign(r.basis, e, name, signer); err != nil {
 			return r.withRemedy(err)
 		}
 	}
 	return nil
+}
+
+// shareOf returns the statements that a key is to sign. That is all of them, unless the file carries a doubt of one
+// body over to the parameters of another: a body that signed the doubt would also have to sign its end.
+func (r *Review) shareOf(key signature.Key) batch.Batch {
+	carries := func(e *envelope.Envelope) bool { return len(r.basis.Doubters(e)) > 0 }
+	if r.basis == nil || !slices.ContainsFunc(r.batch, carries) {
+		return r.batch
+	}
+	isKey := func(k signature.Key) bool { return k.ID() == key.ID() }
+	share := slices.DeleteFunc(slices.Clone(r.batch), func(e *envelope.Envelope) bool {
+		return !slices.ContainsFunc(r.basis.Keys(e), isKey)
+	})
+	if len(share) == 0 {
+		return r.batch // signing reports why the key may not sign
+	}
+	return share
 }
 
 // Finish returns the signed file, and notes which signatures are still missing.
@@ -284,9 +308,10 @@ func (r *Review) Finish() ([]byte, error) {
 	if r.desk.attended() {
 		signatures = plural.Count(len(b[0].Signatures), "signature")
 	}
+	differs := func(e *envelope.Envelope) bool { return len(e.Signatures) != len(b[0].Signatures) }
 	if len(b) == 1 {
 		r.desk.note("statement %s has %s", b.Digest(), signatures)
-	} else {
+	} else if !slices.ContainsFunc(b, differs) {
 		r.desk.note("each of the %d statements has %s", len(b), signatures)
 	}
 	return signed, r.desk.NoteMissing(r.basis, b...)

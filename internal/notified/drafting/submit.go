@@ -166,7 +166,7 @@ func headerOf(m proto.Message) *recordv1.StatementHeader {
 	return nil
 }
 
-// Foresee returns the error with which the ledger would refuse new parameters or a national table from any signers.
+// Foresee returns the error with which the network would refuse new parameters or a national table from any signers.
 // Unlike a dry run, it considers the meters' newest measurements. A nil result is no guarantee.
 func (d *Desk) Foresee(ctx context.Context, b batch.Batch) error {
 	known, due, err := d.foresee(ctx, b)
@@ -206,12 +206,21 @@ func (d *Desk) foresee(ctx context.Context, b batch.Batch) (*batch.Known, []prot
 			return nil, nil, err
 		}
 	}
+	candidates, err := d.candidates(ctx, ledger, b)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, c := range candidates {
+		if len(c.Handover.Lost) > 0 {
+			return nil, nil, c.Handover.Refusal(c.Message.GetMeterId())
+		}
+	}
 	return known, messages, nil
 }
 
-// Overtaken reports whether the ledger refused a statement because another statement or a measurement came first.
+// Overtaken reports whether a statement was refused because another statement, a doubt or a measurement came first.
 // [Desk.Redraft] drafts it again.
 func Overtaken(err error) bool {
 	why := reason.Of(err)
-	return why == reason.OutOfSequence || why == reason.Overlapping
+	return why == reason.OutOfSequence || why == reason.Overlapping || why == reason.EndsDoubt
 }

@@ -170,6 +170,7 @@ func (d *Desk) Summarise(ctx context.Context, b batch.Batch, basis *signers.Basi
 		}
 		s.Effects = append(s.Effects, e.Phrase)
 	}
+	s.Remarks = append(s.Remarks, s.doubtsAffected(ctx, b)...)
 	s.listFirst("defaults", s.usual, len(b))
 	if !b.Corrects() { // a correction lists its changes by period
 		s.listFirst("installation", s.installed, len(b))
@@ -532,8 +533,7 @@ func (s *summariser) doubt(m *recordv1.Doubt, uses []use, e *effect) (err error)
 		before, err = state.GetDoubts(s.Certified, m.GetAbout())
 	}
 	add := func(i int, from, until int64) {
-		periods[i] = append(periods[i], Phrase{fmt.Sprint("open ", until == 0),
-			with{"from": notation.Second(from), "until": notation.Second(until)}})
+		periods[i] = append(periods[i], spanPhrase(from, until))
 		if i == 1 || m.GetSpans() == nil {
 			e.add(from, until, uses...)
 		}
