@@ -23,6 +23,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
 	"github.com/lacre-metrology/lacre/platform/rpcclient"
@@ -294,7 +295,7 @@ func TestLongListsTakeSeveralCalls(t *testing.T) {
 	e := newEventful(t, 5)
 	e.Do(func(n *statetest.Network) {
 		b := n.Begin()
-		for i := range atOnce + 1 {
+		for i := range blocks.MaxListed + 1 {
 			id := fmt.Sprint("many-", i)
 			leaf := n.Sign(n.MeterRegistration(id, statetest.Key(id)), statetest.Body())
 			must(b.Submit(statetest.Parse([][]byte{leaf}, nil)))(t)
@@ -306,7 +307,7 @@ func TestLongListsTakeSeveralCalls(t *testing.T) {
 	})
 	r, m := e.connect(t)
 	register := must(r.Register(t.Context(), e.bundle))(t)
-	if len(register.Meters) != atOnce+2 || len(register.Meters["m-1"]) != 5 || m.calls > 8 {
+	if len(register.Meters) != blocks.MaxListed+2 || len(register.Meters["m-1"]) != 5 || m.calls > 8 {
 		t.Errorf("%d meters, %d statements on m-1, %d calls", len(register.Meters), len(register.Meters["m-1"]), m.calls)
 	}
 }

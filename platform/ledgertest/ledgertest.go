@@ -211,6 +211,8 @@ type Replica struct {
 	BundleRegisterProof []byte
 	// OnRegisterProof may change the response to GetRegisterProof, or fail the call by returning an error.
 	OnRegisterProof func(*ledgerv1.GetRegisterProofRequest, *ledgerv1.GetRegisterProofResponse) error
+	// OnStatements may change the response to ListStatements with a height, or fail the call by returning an error.
+	OnStatements func(response *ledgerv1.ListStatementsResponse) error
 	// OnStatus runs before GetStatus responds, and may fail the call by returning an error.
 	OnStatus func(ctx context.Context) error
 	// OnSubmit runs before a submission is decided, and may fail the call by returning an error.

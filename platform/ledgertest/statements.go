@@ -77,6 +77,9 @@ func (r *Replica) ListStatements(_ context.Context,
 		response.Statements = append(response.Statements, &ledgerv1.ListedStatement{Record: p.record(index)})
 	}
 	response.Headers = p.headers
+	if p.err == nil && r.OnStatements != nil {
+		return response, r.OnStatements(response)
+	}
 	return response, p.err
 }
 

@@ -44,8 +44,12 @@ func (l *Ledger) Headers(proven []*recordv1.ProvenRecord) (Headers, error) {
 			return nil, err
 		}
 	}
-	slices.SortFunc(list, func(a, b state.BlockRef) int { return cmp.Compare(a.Size, b.Size) })
+	list.sort()
 	return list, nil
+}
+
+func (h Headers) sort() {
+	slices.SortFunc(h, func(a, b state.BlockRef) int { return cmp.Compare(a.Size, b.Size) })
 }
 
 // Of returns the block that contains the record at an index.
