@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
 	"github.com/lacre-metrology/lacre/platform/outcome"
 )
@@ -160,13 +161,19 @@ type sender struct {
 func (s *sender) send(ctx context.Context, b Batch) (*approvalv1.SubmitStatementsResponse, error) {
 	for tries := 1; ; tries++ {
 		response, err := s.call(ctx, b)
-		if !temporary(err) || tries == maxTries {
+		again := temporary(err) || slices.ContainsFunc(response.GetOutcomes(), postponed)
+		if !again || tries == maxTries {
 			return response, err
 		}
 		if sleep.For(ctx, retryDelay) != nil {
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// postponed reports whether the service could not check a statement at the moment.
+func postponed(o *approvalv1.StatementOutcome) bool {
+	return reason.Reason(o.GetReason()) == reason.NotReady
 }
 
 // temporary reports whether an error is caused by the state of the service or the ledger and not by a
@@ -212,7 +219,7 @@ func (s *sender) callSingly(ctx context.Context, e *envelope.Envelope) (*approva
 }
 
 // firstCall encodes the statements that fit into the first call. A configuration is always sent by itself
-// (rule C6).
+// (rule C6). A doubt stays with the parameters that it is about, which a dry run would refuse without it.
 func (b Batch) firstCall() (envelopes [][]byte, err error) {
 	size := 0
 	for i, e := range b[:min(len(b), outcome.MaxStatements)] {
@@ -227,5 +234,18 @@ func (b Batch) firstCall() (envelopes [][]byte, err error) {
 		}
 		envelopes = append(envelopes, file)
 	}
+	if n := len(envelopes); n > 1 && n < len(b) && isDoubtAbout(b[n-1], b[n]) {
+		return envelopes[:n-1], nil
+	}
 	return envelopes, nil
+}
+
+// isDoubtAbout reports whether e is a doubt about the given parameters.
+func isDoubtAbout(e, parameters *envelope.Envelope) bool {
+	if e.PayloadType != record.TypeDoubt || parameters.PayloadType != record.TypeMeterParameters {
+		return false
+	}
+	doubt := new(recordv1.Doubt)
+	err := record.Decode(e.Payload, record.MaxBytes, doubt)
+	return err == nil && doubt.GetAbout() == record.SubjectStatement(parameters.Digest())
 }

@@ -104,6 +104,9 @@ func (t *Timeline) HandoverTo(v *Version) Handover {
 	if h.From == nil {
 		return h
 	}
+	if h.Copy && t.repaired(v) {
+		h.Copy = false
+	}
 	for _, source := range t.sourcesOf(h.From) {
 		doubt := t.DoubtAbout(source)
 		spans := Spans(doubt.GetSpans()).Since(v.From)
@@ -123,6 +126,26 @@ func (t *Timeline) HandoverTo(v *Version) Handover {
 		h.Lost = h.Lost.Join(required.Without(covered))
 	}
 	return h
+}
+
+// repaired reports whether v changed the values that were in doubt, and agrees with the version before it only because
+// of a later correction.
+func (t *Timeline) repaired(v *Version) bool {
+	previous := t.Previous(v)
+	if v.Carrier || v.Setting == previous.Setting {
+		return false
+	}
+	decided := t.Chain[v.Number-1].Index
+	for _, source := range t.sourcesOf(previous) {
+		decided = max(decided, t.DoubtAbout(source).Index)
+	}
+	known := slices.DeleteFunc(slices.Clone(t.Corrections), func(st receipt.Stated) bool { return st.Index > decided })
+	doubted, err := receipt.RightParameters(previous.Statement, t.Chain, known)
+	if err != nil || doubted == nil {
+		return false
+	}
+	changed, err := receipt.RightParameters(v.Statement, t.Chain, known)
+	return err == nil && changed != nil && !changed.GivesSameValues(doubted)
 }
 
 // sourcesOf returns the versions whose doubts a copy of v takes over: v, and the earlier version whose values a
@@ -185,6 +208,12 @@ func (h Handover) Cause() string {
 		return "changes nothing on which a value depends"
 	}
 	return "was drafted at the same time as that doubt, or before it"
+}
+
+// Loss describes the doubt that was lost, in a sentence without a full stop.
+func (h Handover) Loss() string {
+	return fmt.Sprintf("statement %d ended the doubt about statement %d (%q) for captures %s, although it %s",
+		h.To.Number, h.From.Number, h.Reason(), h.Lost, h.Cause())
 }
 
 // Commands returns the command lines that put the lost periods in doubt again. A doubt about a version also covers its

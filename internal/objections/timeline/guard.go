@@ -1,8 +1,10 @@
 package timeline
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -34,6 +36,30 @@ type History func(ctx context.Context, subjects []string) ([]receipt.Stated, err
 // a doubt, or the meter has had a correction. The histories of all other meters need not be read.
 func AtRisk(ctx context.Context, register Register, all []*recordv1.MeterParameters) (map[string]*statev1.Meter,
 	error) {
+	return call{}.atRisk(ctx, register, all)
+}
+
+// PendingAtRisk returns the parameters among pending statements that Guard must judge. It is like AtRisk, but also
+// counts the pending doubts and corrections.
+func PendingAtRisk(ctx context.Context, register Register, pending []*envelope.Envelope) (map[*envelope.Envelope]bool,
+	error) {
+	c := sortOut(pending)
+	meters, err := c.atRisk(ctx, register, c.messages())
+	if err != nil {
+		return nil, err
+	}
+	atRisk := make(map[*envelope.Envelope]bool)
+	for _, p := range c.parameters {
+		if meters[p.Message.GetMeterId()] != nil {
+			atRisk[p.Statement] = true
+		}
+	}
+	return atRisk, nil
+}
+
+// atRisk is like AtRisk, but also counts the call's doubts and corrections.
+func (c call) atRisk(ctx context.Context, register Register,
+	all []*recordv1.MeterParameters) (map[string]*statev1.Meter, error) {
 	var keys []state.KeyRange
 	for _, p := range all {
 		keys = append(keys, state.OneKey(state.MeterKey(p.GetMeterId())))
@@ -58,11 +84,16 @@ func AtRisk(ctx context.Context, register Register, all []*recordv1.MeterParamet
 
 	atRisk := make(map[string]*statev1.Meter)
 	for i, p := range all {
+		if meters[i] == nil {
+			continue
+		}
 		doubts, err := state.GetDoubts(register, replaced[i])
 		if err != nil {
 			return nil, err
 		}
-		if doubts != nil || meters[i].GetLastCorrection() != nil {
+		doubted := doubts != nil || c.doubts[record.SubjectDoubt(replaced[i])] != nil
+		corrected := meters[i].GetLastCorrection() != nil || c.corrections[p.GetMeterId()] != nil
+		if doubted || corrected {
 			atRisk[p.GetMeterId()] = meters[i]
 		}
 	}
@@ -91,38 +122,31 @@ type Candidate struct {
 }
 
 // Candidates returns the parameters among pending statements that replace a version in doubt. The pending doubts count
-// as recorded first. It leaves out parameters that are not the next statement on their meter.
+// as recorded first, and so does a pending correction that does not depend on the parameters. Candidates leaves out
+// parameters that are not the next statement on their meter.
 func Candidates(ctx context.Context, register Register, history History, pending []*envelope.Envelope) ([]Candidate,
 	error) {
-	all, doubts := sortOut(pending)
-	var messages []*recordv1.MeterParameters
-	for _, c := range all {
-		messages = append(messages, c.Message)
-	}
-	meters, err := AtRisk(ctx, register, messages)
+	call := sortOut(pending)
+	meters, err := call.atRisk(ctx, register, call.messages())
 	if err != nil || len(meters) == 0 {
 		return nil, err
 	}
-	recorded, err := readMeters(ctx, history, meters, all)
+	recorded, err := readMeters(ctx, history, meters, call.parameters)
 	if err != nil {
 		return nil, fmt.Errorf("read the history of the meters: %w", err)
 	}
 
 	var found []Candidate
-	next := register.Head().Size
-	for _, c := range all {
+	for _, c := range call.parameters {
 		id := c.Message.GetMeterId()
 		if meters[id] == nil {
 			continue
 		}
-		if _, err := state.MeterAfter(meters[id], c.Statement, next); err != nil {
+		added := call.upTo(c, meters[id], register.Head().Size)
+		if added == nil {
 			continue // the ledger refuses it, or has it already
 		}
-		stated := recorded[id]
-		if doubt := doubts[record.SubjectStatement(c.Statement.Digest())]; doubt != nil {
-			stated = append(stated, receipt.Stated{Index: next, Envelope: doubt})
-		}
-		if c.Timeline, err = New(append(stated, receipt.Stated{Index: next + 1, Envelope: c.Statement})); err != nil {
+		if c.Timeline, err = New(slices.Concat(recorded[id], added)); err != nil {
 			return nil, fmt.Errorf("meter %s: %w", id, err)
 		}
 		c.Handover = c.Timeline.HandoverTo(c.Timeline.Versions[len(c.Timeline.Versions)-1])
@@ -133,25 +157,72 @@ func Candidates(ctx context.Context, register Register, history History, pending
 	return found, nil
 }
 
-// sortOut returns the parameters among statements, and the doubts by what they are about.
-func sortOut(statements []*envelope.Envelope) (parameters []Candidate, doubts map[string]*envelope.Envelope) {
-	doubts = make(map[string]*envelope.Envelope)
+// A call is the pending statements that can change what is in doubt.
+type call struct {
+	parameters  []Candidate
+	doubts      map[string]*envelope.Envelope // the first on each subject
+	corrections map[string]*envelope.Envelope // the first of each meter, by ID
+}
+
+// sortOut returns the parameters, doubts and corrections among statements.
+func sortOut(statements []*envelope.Envelope) call {
+	c := call{doubts: make(map[string]*envelope.Envelope), corrections: make(map[string]*envelope.Envelope)}
 	for _, e := range statements {
 		m, _ := receipt.DecodeOnMeter(e) // any other statement, or a malformed one, ends no doubt.
 		// Ignores governance, modules, canaries, retention, oversight, MeterRegistration, MeterStatus,
-		// MeterKeyRollover, MeterReverification, NationalTable, Correction: they neither copy parameters nor doubt them.
+		// MeterKeyRollover, MeterReverification, NationalTable: they neither copy parameters nor doubt them.
 		switch m := m.(type) {
 		case *recordv1.MeterParameters:
 			if record.CheckID(m.GetMeterId()) == nil {
-				parameters = append(parameters, Candidate{Statement: e, Message: m})
+				c.parameters = append(c.parameters, Candidate{Statement: e, Message: m})
 			}
 		case *recordv1.Doubt:
-			if doubts[m.GetAbout()] == nil {
-				doubts[m.GetAbout()] = e
-			}
+			subject := record.SubjectDoubt(m.GetAbout())
+			c.doubts[subject] = cmp.Or(c.doubts[subject], e)
+		case *recordv1.Correction:
+			c.corrections[m.GetMeterId()] = cmp.Or(c.corrections[m.GetMeterId()], e)
 		}
 	}
-	return parameters, doubts
+	return c
+}
+
+func (c call) messages() (all []*recordv1.MeterParameters) {
+	for _, p := range c.parameters {
+		all = append(all, p.Message)
+	}
+	return all
+}
+
+// upTo returns the pending statements of a meter's timeline, ending with a candidate and numbered from the index next.
+// It returns nil if the candidate is not the meter's next statement.
+func (c call) upTo(candidate Candidate, meter *statev1.Meter, next uint64) (stated []receipt.Stated) {
+	add := func(e *envelope.Envelope) {
+		// Its block is later than the drafting of every pending statement.
+		stated = append(stated, receipt.Stated{Index: next, BlockTimeUnixNano: math.MaxInt64, Envelope: e})
+		next++
+	}
+	id := candidate.Message.GetMeterId()
+	for _, subject := range candidate.subjects(meter) {
+		if doubt := c.doubts[subject]; doubt != nil {
+			add(doubt)
+		}
+	}
+	if correction := c.corrections[id]; correction != nil {
+		if corrected, err := state.MeterAfter(meter, correction, next); err == nil {
+			meter = corrected
+			add(correction)
+		}
+	}
+	if _, err := state.MeterAfter(meter, candidate.Statement, next); err != nil {
+		return nil
+	}
+	add(candidate.Statement)
+	return stated
+}
+
+// subjects returns the subjects of the meter's timeline once it has the candidate.
+func (c *Candidate) subjects(meter *statev1.Meter) []string {
+	return append(Subjects(c.Message.GetMeterId(), meter), doubtSubject(c.Statement.Digest().Bytes()))
 }
 
 // Subjects returns the subjects of the statements that make up a meter's timeline.
@@ -177,7 +248,7 @@ func readMeters(ctx context.Context, history History, meters map[string]*statev1
 		if meters[id] == nil {
 			continue
 		}
-		for _, subject := range append(Subjects(id, meters[id]), doubtSubject(c.Statement.Digest().Bytes())) {
+		for _, subject := range c.subjects(meters[id]) {
 			if owners[subject] == "" {
 				owners[subject] = id
 				subjects = append(subjects, subject)

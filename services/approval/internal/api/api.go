@@ -8,6 +8,7 @@
 //   - The service has no authoritative state. Every answer comes from certified state, and gives the height at
 //     which it was true.
 //   - The service holds no key of a notified body. Statements arrive signed, and the ledger checks them.
+//   - Every statement passes through Server.decide, which withholds the parameters that would lose a doubt.
 package api
 
 import (
@@ -22,6 +23,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
@@ -43,6 +45,8 @@ type Ledger interface {
 	Snapshot() (*follower.Snapshot, error)
 	// Wait returns the first snapshot at or above a height.
 	Wait(ctx context.Context, height uint64) (*follower.Snapshot, error)
+	// Statements returns all statements on the subjects up to a snapshot's head, in order.
+	Statements(ctx context.Context, s *follower.Snapshot, subjects []string) ([]receipt.Stated, error)
 	// Submit returns an outcome for each record.
 	Submit(ctx context.Context, request *ledgerv1.SubmitRequest) (*ledgerv1.SubmitResponse, error)
 }

@@ -18,6 +18,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/node/election"
+	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/outcome"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
@@ -43,14 +44,8 @@ func (s *Server) SubmitStatement(ctx context.Context,
 		return nil, rpcserver.Overloaded("statements in progress", retryDelay)
 	}
 	defer s.submitting.Release(1)
-	s.convert(ctx, []*statement{st})
 
-	var response *ledgerv1.SubmitResponse
-	if request.GetDryRun() {
-		response, err = s.rehearse(ctx, [][]byte{st.leaf})
-	} else {
-		response, err = s.submit(ctx, &ledgerv1.SubmitRequest{Records: [][]byte{st.leaf}})
-	}
+	response, err := s.decide(ctx, []*statement{st}, request.GetDryRun(), s.submitOne)
 	if err != nil {
 		return nil, err
 	}
@@ -76,23 +71,12 @@ func (s *Server) SubmitStatements(ctx context.Context,
 	if err != nil {
 		return nil, err
 	}
-	s.convert(ctx, statements)
-	leaves := leavesOf(statements)
-
-	var response *ledgerv1.SubmitResponse
-	if request.GetDryRun() || len(leaves) == 0 {
-		response, err = s.rehearse(ctx, leaves)
-	} else {
-		response, err = s.submit(ctx, &ledgerv1.SubmitRequest{Statements: leaves})
-		if reason.Of(err) == reason.Malformed { // the request is well formed, so the replica ignored the field
-			return nil, status.Error(codes.Unimplemented, "a replica accepts only one statement at a time: use SubmitStatement")
-		}
-	}
+	response, err := s.decide(ctx, statements, request.GetDryRun(), s.submitAll)
 	if err != nil {
 		return nil, err
 	}
 
-	next := 0 // index of the next statement that was sent
+	next := 0 // index of the next statement that was decided
 	for _, o := range outcomes {
 		if o.GetReason() != "" {
 			continue
@@ -106,6 +90,59 @@ func (s *Server) SubmitStatements(ctx context.Context,
 		next++
 	}
 	return &approvalv1.SubmitStatementsResponse{Outcomes: outcomes, CertifiedHeight: response.GetCertifiedHeight()}, nil
+}
+
+// A sender submits the leaves of statements, and returns an outcome for each.
+type sender func(ctx context.Context, leaves [][]byte) (*ledgerv1.SubmitResponse, error)
+
+// decide returns an outcome for each statement: that of the guard, or else that of the ledger or of a dry run.
+func (s *Server) decide(ctx context.Context, statements []*statement, dryRun bool,
+	send sender) (*ledgerv1.SubmitResponse, error) {
+	s.convert(ctx, statements)
+	refused := s.guard(ctx, statements)
+	passed := slices.DeleteFunc(slices.Clone(statements), func(st *statement) bool { return refused[st] != nil })
+	if dryRun || len(passed) == 0 {
+		send = s.dryRun
+	}
+	response, err := send(ctx, leavesOf(passed))
+	if err != nil {
+		return nil, err
+	}
+
+	decided := &ledgerv1.SubmitResponse{CertifiedHeight: response.GetCertifiedHeight()}
+	rest := response.GetOutcomes()
+	for _, st := range statements {
+		o := refused[st]
+		if o == nil {
+			o = rest[0]
+			rest = rest[1:]
+		}
+		decided.Outcomes = append(decided.Outcomes, o)
+	}
+	return decided, nil
+}
+
+// submitOne is the sender of a single statement, which a replica of any release accepts.
+func (s *Server) submitOne(ctx context.Context, leaves [][]byte) (*ledgerv1.SubmitResponse, error) {
+	return s.submit(ctx, &ledgerv1.SubmitRequest{Records: leaves})
+}
+
+// submitAll is the sender of statements that share a block.
+func (s *Server) submitAll(ctx context.Context, leaves [][]byte) (*ledgerv1.SubmitResponse, error) {
+	response, err := s.submit(ctx, &ledgerv1.SubmitRequest{Statements: leaves})
+	if reason.Of(err) == reason.Malformed { // the request is well formed, so the replica ignored the field
+		return nil, status.Error(codes.Unimplemented, "a replica accepts only one statement at a time: use SubmitStatement")
+	}
+	return response, err
+}
+
+// dryRun is the sender that submits nothing.
+func (s *Server) dryRun(ctx context.Context, leaves [][]byte) (*ledgerv1.SubmitResponse, error) {
+	snapshot, err := s.ledger.Snapshot()
+	if err != nil {
+		return nil, err
+	}
+	return rehearse(ctx, snapshot, leaves)
 }
 
 // parseAll returns an outcome for each envelope, and the statements of the valid ones. The outcome of an invalid
@@ -178,11 +215,7 @@ func (s *Server) submit(ctx context.Context, request *ledgerv1.SubmitRequest) (*
 
 // rehearse applies statements to the certified state in a block that it then discards, and answers as the ledger would
 // now. The answer is not a guarantee: another statement may be recorded first.
-func (s *Server) rehearse(ctx context.Context, leaves [][]byte) (*ledgerv1.SubmitResponse, error) {
-	snapshot, err := s.ledger.Snapshot()
-	if err != nil {
-		return nil, err
-	}
+func rehearse(ctx context.Context, snapshot *follower.Snapshot, leaves [][]byte) (*ledgerv1.SubmitResponse, error) {
 	submissions := make([]*state.Submission, len(leaves))
 	var keys []state.KeyRange
 	for i, leaf := range leaves {
@@ -221,12 +254,15 @@ func (s *Server) rehearse(ctx context.Context, leaves [][]byte) (*ledgerv1.Submi
 	return response, nil
 }
 
-// meterKeys returns the keys of the register that the transition reads for a statement on a meter. It returns nil for
-// any other statement.
+// meterKeys returns the keys of the register that the transition reads for a statement on a meter, or for a doubt. It
+// returns nil for any other statement.
 func meterKeys(payloadType string, payload []byte) []state.KeyRange {
 	m := record.NewMessage(payloadType)
 	if m == nil || record.Decode(payload, record.MaxBytes, m) != nil {
 		return nil
+	}
+	if d, ok := m.(*recordv1.Doubt); ok {
+		return []state.KeyRange{state.OneKey(state.DoubtKey(d.GetAbout()))}
 	}
 	if t, ok := m.(*recordv1.Responsibility); ok && strings.HasPrefix(t.GetAbout(), record.SubjectMeter("")) {
 		m = &recordv1.MeterStatus{MeterId: strings.TrimPrefix(t.GetAbout(), record.SubjectMeter(""))} // reads the same keys
