@@ -34,6 +34,7 @@ const (
 	MeterSilent     Kind = "METER_SILENT"     // ongoing
 	CountersMissing Kind = "COUNTERS_MISSING" // ongoing
 	Outlier         Kind = "OUTLIER"          // unusual refusals or values in the daily files
+	DoubtLost       Kind = "DOUBT_LOST"       // ongoing: new parameters ended a doubt that they had to carry
 )
 
 // Kinds returns all kinds of finding.
@@ -41,7 +42,7 @@ func Kinds() []Kind {
 	return []Kind{Stale, Silent, TwoRoots, NotExtended, BadCertificate, InvalidBlock, Configuration, Node, Approval,
 		Meter,
 		Parameters, Correction, Doubt, Statement, SecurityEvent, CanaryDiffers, CanaryOverdue, MeterSilent, CountersMissing,
-		Outlier}
+		Outlier, DoubtLost}
 }
 
 // Severity is the alert level of a finding.

@@ -26,6 +26,11 @@ type memory struct {
 	Meters   map[string]silence.Meter `json:"meters"`   // as reported by a replica; used if Public is set
 	Day      string                   `json:"day"`      // last day whose outliers were reported
 	Refuted  map[string]bool          `json:"refuted"`  // ids of reported contradictions
+
+	// Suspects has the meters that can have lost a doubt, by ID. SuspectsCurrent reports that no parameters, correction
+	// or doubt has been replayed since they were found.
+	Suspects        map[string]suspect `json:"suspects"`
+	SuspectsCurrent bool               `json:"suspects_current"`
 }
 
 // commitment is a canary that is not revealed.
@@ -37,7 +42,7 @@ type commitment struct {
 
 func newMemory() memory {
 	return memory{Open: map[string]Finding{}, Shown: map[string]shown{}, Canaries: map[string]commitment{},
-		Meters: map[string]silence.Meter{}, Refuted: map[string]bool{}}
+		Meters: map[string]silence.Meter{}, Refuted: map[string]bool{}, Suspects: map[string]suspect{}}
 }
 
 const magic = "lacre/monitor-state/v1\n"

@@ -1,5 +1,6 @@
 // Package monitor follows a ledger and reports what needs attention: replicas that contradict each other,
-// administrative changes, security events, canary results, and meters that are silent or withhold samples.
+// administrative changes, security events, canary results, lost doubts, and meters that are silent or withhold
+// samples.
 //
 // Sources: "Using Blockchains to Implement Distributed Measuring Systems", section V (public surveillance); RFC 9162,
 // section 8.2 (what a monitor of a transparency log does).
@@ -120,7 +121,11 @@ func (m *Monitor) Look(ctx context.Context) ([]Finding, error) {
 	if err == nil {
 		m.canaries()
 		judged = append(judged, MeterSilent, CountersMissing, CanaryOverdue)
-		err = m.outliers()
+		doubtsErr := m.lostDoubts(ctx, shown)
+		if doubtsErr == nil {
+			judged = append(judged, DoubtLost)
+		}
+		err = errors.Join(doubtsErr, m.outliers())
 	}
 	m.settle(judged...)
 	return m.told, err

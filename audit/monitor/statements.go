@@ -63,6 +63,9 @@ func (m *Monitor) statement(ref state.BlockRef, index uint64, e *envelope.Envelo
 	}
 	f := Finding{Kind: cmp.Or(kindOf[e.PayloadType], Statement), Subject: subject, Time: text(ref.BlockTimeUnixNano),
 		Record: &index}
+	if f.Kind == Parameters || f.Kind == Correction || f.Kind == Doubt {
+		m.memory.SuspectsCurrent = false
+	}
 	// Default for retention, NationalTable: reported by the name of their type.
 	// Default for modules, meters, Correction, Doubt: receipt.Say describes them.
 	switch e.PayloadType {
