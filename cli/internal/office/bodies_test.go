@@ -212,3 +212,36 @@ func TestTwoNotifiedBodies(t *testing.T) {
 		t.Error("the only body is named")
 	}
 }
+
+func TestAChangeCarriesTheDoubtOfAnotherBody(t *testing.T) {
+	testtier.Integration(t)
+	b := startBodies(t)
+	b.record(b.registration("a"))
+	south := b.south
+	south.Inbox = b.Inbox
+	doubt := func(id string) {
+		south.record(south.do("Review", "form/doubt", "meter="+id, "statement=1", "from=2020-01-01", "reason=tape"))
+	}
+	const form = "form/parameters"
+	doubt("a")
+	b.portuguese("assinar encerra a dúvida", form, "meter=a", "spacing=2500")
+	b.portuguese("continua valendo", form, "meter=a", "spacing=2500", "carry-doubts=on")
+
+	// Each body signs its own statement of the file.
+	review := b.portuguese("precisa ser assinada pelo órgão south", form, "meter=a", "seal=2")
+	b.do("Signed", review.path, "action=sign", "key=0")
+	south.do("notified body south", south.firstInInbox().path)
+	file, err := batch.Read(b.inboxFiles()[0])
+	check(t, err)
+	south.do(recorded, south.firstInInbox().path, "action=sign", "key=0", "fingerprint="+file.Digest().String())
+	south.portuguese("abrange também a declaração 2", "form/doubt", "meter=a", "statement=1", "from=2021-01-01",
+		"reason=x")
+	south.record(south.do("Review", "form/doubt", "meter=a", "statement=1", "none=on", "reason=examined"))
+
+	// A doubt overtakes a signed change.
+	b.record(b.registration("b"))
+	b.do("Signed", b.do("Review", form, "meter=b", "spacing=2500").path, "action=sign", "key=0", "hold=on")
+	doubt("b")
+	review = b.portuguese("encerrariam a dúvida", b.firstInInbox().path)
+	b.do("continues under the new parameters", review.path, "action=redraft", "carry-doubts=on")
+}

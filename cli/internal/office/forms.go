@@ -30,6 +30,7 @@ const (
 var (
 	meter        = text("meter").must()
 	reason       = text("reason")
+	carryDoubts  = tick("carry-doubts")
 	since        = field{Name: "from", Type: "text", now: true}
 	approved     = choice("module", approvedModules)
 	effective    = []field{meter, text("at"), reason}
@@ -54,7 +55,7 @@ var forms = append([]*form{
 		within("meter", meter, approved),
 		placement,
 		within("parameters", schemaFields, text("rate")),
-		within("change", text("at"), reason),
+		within("change", text("at"), reason, carryDoubts),
 	), oneMeter},
 	spreadsheetForm,
 	{"decommission", routine, effective, oneMeter},
@@ -107,7 +108,8 @@ func oneMeter(s *submission) (string, error) {
 				s.fault(f.Name, "fault.reason")
 			}
 			add(f.Name, named)
-		case f.Type != "file" && f.Name != "statement" && s.text(f.Name) != "":
+		case f.Name == "statement" || f.Name == carryDoubts.Name: // not a column
+		case f.Type != "file" && s.text(f.Name) != "":
 			add(s.cell(f))
 		}
 	}
@@ -129,6 +131,7 @@ func oneMeter(s *submission) (string, error) {
 
 func (s *submission) draftTable(t drafting.Batch) (string, error) {
 	t.Keys = s.office.MeterKeys
+	s.desk.CarryDoubts = s.text(carryDoubts.Name) != ""
 	draft, err := s.desk.DraftBatch(s.Context(), t)
 	if err == nil {
 		err = s.office.Drafted(draft)

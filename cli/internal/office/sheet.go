@@ -25,7 +25,7 @@ import (
 var spreadsheetForm = &form{"spreadsheet", routine, []field{
 	choice("change", among("form.", batch.Changes()...)).must(),
 	upload("spreadsheet").must(), text("sheet"), text("ignore"), reason,
-	choice("date-order", among("order.", "day-first", "month-first")), tick("ask-again")}, manyMeters}
+	choice("date-order", among("order.", "day-first", "month-first")), tick("ask-again"), carryDoubts}, manyMeters}
 
 func manyMeters(s *submission) (string, error) {
 	t := drafting.Batch{Change: s.text("change"), Name: s.files["spreadsheet"][0].name, Ignore: s.list("ignore")}

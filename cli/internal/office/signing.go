@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/review/fingerprint"
@@ -58,6 +59,10 @@ func (v *review) form(r *request) *form {
 	}
 	if v.redraftable(r) {
 		f.fields = append(f.fields, text("at"))
+	}
+	setsParameters := func(e *envelope.Envelope) bool { return e.PayloadType == record.TypeMeterParameters }
+	if v.redraftable(r) && slices.ContainsFunc(v.batch, setsParameters) && !v.batch.Corrects() {
+		f.fields = append(f.fields, carryDoubts)
 	}
 	if _, err := typetest.ReadReport(v.report); v.report != nil && err != nil { // a type test has only simulated signals
 		f.fields = append(f.fields, choice("share", among("share.", "yes", "no")))
@@ -296,6 +301,7 @@ func (v *review) redraft(s *submission) (string, error) {
 	if err := v.confirm(s); err != nil {
 		return "", err
 	}
+	s.desk.CarryDoubts = s.text(carryDoubts.Name) != ""
 	s.replaces = v.digest
 	s.covered = v.covered
 	s.files["report"] = []*document{{content: v.report}}

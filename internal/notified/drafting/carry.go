@@ -28,6 +28,10 @@ import (
 // warning in a script. [Desk.CarryDoubts] keeps the doubt instead.
 const EndsDoubt statement.Answer = "ends-doubt"
 
+// certificateLag bounds how far the time of a later block can be behind a certificate. Both have whole seconds, and the
+// leader may not have the newest cosignatures yet.
+const certificateLag = 2 * time.Second
+
 // carryDoubts dates the new parameters among messages, and puts a doubt before each that takes one over. It asks about
 // each doubt that ends instead. chosen names the meters for which an earlier draft carried the doubts.
 func (d *Desk) carryDoubts(ctx context.Context, ledger *follower.Snapshot, messages []proto.Message,
@@ -103,14 +107,14 @@ func dateParameters(ctx context.Context, ledger *follower.Snapshot, messages []p
 }
 
 // readUntil returns the times by which a draft is dated, so that neither a wrong clock nor a slow replica makes it seem
-// that the drafter saw a statement. complete is the last second in which no further block can be made. newest also
+// that the drafter saw a statement. complete precedes the time of every block that is still to come. newest also
 // reaches the newest block, for a draft that must not seem older than a doubt or a correction that it follows.
 func readUntil(ledger *follower.Snapshot) (complete, newest time.Time, _ error) {
 	certificate, err := tlog.ParseCertificate(ledger.Certificate())
 	if err != nil {
 		return complete, newest, fmt.Errorf("the certificate of block %d: %w", ledger.Head().Height, err)
 	}
-	complete = time.Unix(0, certificate.MedianTimeUnixNano()).Add(-time.Second)
+	complete = time.Unix(0, certificate.MedianTimeUnixNano()).Add(-certificateLag)
 	newest = time.Unix(0, max(complete.UnixNano(), ledger.Head().BlockTimeUnixNano))
 	return complete, newest, nil
 }
