@@ -2,7 +2,6 @@ package batch
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -15,22 +14,28 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/lacre-metrology/lacre/core/approval"
-	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/objections/timeline"
+	"github.com/lacre-metrology/lacre/internal/review/ranges"
 	"github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/operate/typeapproval"
 )
 
 // Again redrafts statements against the current ledger. It is needed when another statement or a
 // measurement was recorded between drafting and signing. It keeps the changes of that other statement, or refuses.
 type Again struct {
 	Ledger state.View
+	// History, if not nil, returns the statements on the subjects up to the head of Ledger, in order and with the
+	// times of their blocks. Without it, Draft refuses a statement if Ledger alone does not show what has changed.
+	History func(subjects ...string) ([]receipt.Stated, error)
 	// Meters provides the time of each meter's last measurement, which a followed ledger does not have.
 	Meters    map[string]*ledgerv1.ListedMeter
 	NetworkID digest.Digest
@@ -42,7 +47,15 @@ type Again struct {
 	Remarks []string
 
 	replaced map[string][]byte // digests of the new statements, by those of the old ones
+	current  digest.Digest     // of the statement that is being redrafted
+	modules  []typeapproval.Module
 }
+
+// The reasons to leave a statement out of a redraft.
+var (
+	errRecorded = errors.New("it is already on the ledger")
+	errDecided  = errors.New("another statement with the same effect is already on the ledger")
+)
 
 // errOther lists the statement types that cannot be redrafted from the ledger alone, each with the command that drafts
 // it.
@@ -63,6 +76,7 @@ func (a *Again) Draft(b Batch) (Batch, error) {
 		return nil, err
 	}
 	var drafted Batch
+	omitted := errors.New("all statements are already on the ledger")
 	a.replaced = make(map[string][]byte)
 	for i, e := range b {
 		subject, err := state.SubjectOf(e)
@@ -76,31 +90,37 @@ func (a *Again) Draft(b Batch) (Batch, error) {
 		if err != nil {
 			return nil, err
 		}
-		if predecessor == e.Digest() {
-			a.remark("%s: left out, because it is already on the ledger", subject)
-			continue
-		}
 		place := statement.Place{NetworkID: a.NetworkID, Sequence: sequence, Predecessor: predecessor}
 		next, err := a.one(e, subject, place)
+		if errors.Is(err, errDecided) {
+			omitted = fmt.Errorf("nothing is left to draft: %s: %w", subject, err)
+		}
+		if errors.Is(err, errRecorded) || errors.Is(err, errDecided) {
+			a.remark("%s: left out, because %v", subject, err)
+			continue
+		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", subject, err)
 		}
 		drafted, a.replaced[string(e.Digest().Bytes())] = append(drafted, next), next.Digest().Bytes()
 	}
 	if len(drafted) == 0 {
-		return nil, errors.New("all statements are already on the ledger")
+		return nil, omitted
 	}
 	return drafted, drafted.check()
 }
 
-var errCorrectAgain = errors.New("this correction depends on the meter's history as it was: draft it again with " +
-	"\"lacre meter correct\"")
+// errCorrectAgain returns the refusal to redraft the correction in b.
+func errCorrectAgain(b Batch) error {
+	return fmt.Errorf("this correction depends on the meter's history as it was: draft it again with %s",
+		timeline.CorrectCommand(b))
+}
 
 // checkCorrections refuses a correction of parameters unless only its time needs to change. Merging later changes
 // into its right parameters would copy those changes into the past.
 func (a *Again) checkCorrections(b Batch) error {
 	if b.IsSequence() {
-		return errCorrectAgain
+		return errCorrectAgain(b)
 	}
 	byDigest := make(map[string]*envelope.Envelope)
 	for _, e := range b {
@@ -112,11 +132,11 @@ func (a *Again) checkCorrections(b Batch) error {
 		switch m := m.(type) {
 		case *recordv1.Doubt:
 			if byDigest[strings.TrimPrefix(m.GetAbout(), "statement/")] != nil {
-				return errCorrectAgain
+				return errCorrectAgain(b)
 			}
 		case *recordv1.Correction:
 			if right := byDigest[hex.EncodeToString(m.GetParameters())]; right != nil {
-				if err := a.checkUnchanged(m, right); err != nil {
+				if err := a.checkUnchanged(b, m, right); err != nil {
 					return err
 				}
 			}
@@ -127,7 +147,7 @@ func (a *Again) checkCorrections(b Batch) error {
 
 // checkUnchanged checks that a meter has had no other parameters, seal or correction since a correction was drafted
 // together with its right parameters, and that those need not continue a doubt.
-func (a *Again) checkUnchanged(c *recordv1.Correction, right *envelope.Envelope) error {
+func (a *Again) checkUnchanged(b Batch, c *recordv1.Correction, right *envelope.Envelope) error {
 	meter, err := state.GetMeter(a.Ledger, c.GetMeterId())
 	if err != nil {
 		return err
@@ -147,23 +167,9 @@ func (a *Again) checkUnchanged(c *recordv1.Correction, right *envelope.Envelope)
 	}
 	changed := !proto.Equal(then, meter) && !bytes.Equal(meter.GetLast().GetDigest(), c.GetParameters())
 	if changed || len(doubts.GetSpans()) > 0 || meter.GetLastCorrection().GetSequence() >= c.GetHeader().GetSequence() {
-		return errCorrectAgain
+		return errCorrectAgain(b)
 	}
 	return nil
-}
-
-// asDrafted returns a meter without the parameters and seals from the statement with a sequence number on.
-func asDrafted(meter *statev1.Meter, sequence uint64) *statev1.Meter {
-	if sequence == 0 || sequence > uint64(len(meter.GetStatements())) {
-		return meter
-	}
-	first := meter.GetStatements()[sequence-1]
-	then := proto.CloneOf(meter)
-	then.Parameters = slices.DeleteFunc(then.Parameters, func(v *statev1.Version) bool { return v.GetIndex() >= first })
-	then.Reverifications = slices.DeleteFunc(then.Reverifications, func(r *statev1.Reverification) bool {
-		return r.GetStatement().GetIndex() >= first
-	})
-	return then
 }
 
 func (a *Again) remark(format string, args ...any) {
@@ -171,6 +177,10 @@ func (a *Again) remark(format string, args ...any) {
 }
 
 func (a *Again) one(e *envelope.Envelope, subject string, place statement.Place) (*envelope.Envelope, error) {
+	a.current = e.Digest()
+	if place.Predecessor == a.current {
+		return nil, errRecorded
+	}
 	if e.PayloadType == record.TypeApproval {
 		terms, err := approval.Parse(e.Payload)
 		if err != nil {
@@ -243,7 +253,7 @@ func (a *Again) checkNoLaterTable(m *recordv1.NationalTable, overtaken bool) err
 // renew updates the contents of a statement.
 func (a *Again) renew(m proto.Message, subject string, place statement.Place, old *recordv1.StatementHeader) error {
 	overtaken := place.Sequence > old.GetSequence()
-	// Ignores Approval, Responsibility: only their position and time of issue are renewed.
+	// Ignores Approval: only its position and time of issue are renewed.
 	// Ignores governance, canaries, retention, MeterKeyRollover, MeterReverification:
 	// Draft has refused them; see errOther.
 	switch m := m.(type) {
@@ -256,9 +266,15 @@ func (a *Again) renew(m proto.Message, subject string, place statement.Place, ol
 		if a.AtUnixNano != 0 && statement.ChosenMeterBegin(m.GetAction()) {
 			m.EffectiveAtUnixNano = a.AtUnixNano
 		}
+		return a.checkMeterStatus(m, old)
 	case *recordv1.AlgorithmStatus:
 		if a.AtUnixNano != 0 && m.GetEffectiveAtUnixNano() != 0 {
 			m.EffectiveAtUnixNano = a.AtUnixNano
+		}
+		return a.checkModuleStatus(m, old)
+	case *recordv1.Responsibility:
+		if overtaken {
+			return a.checkResponsibility(m, old)
 		}
 	case *recordv1.NationalTable:
 		m.Version = uint32(place.Sequence)
@@ -277,6 +293,11 @@ func (a *Again) renew(m proto.Message, subject string, place statement.Place, ol
 	case *recordv1.MeterParameters:
 		return a.parameters(m, subject, old)
 	case *recordv1.Correction:
+		if overtaken {
+			if err := a.checkNotCorrected(m, old); err != nil {
+				return err
+			}
+		}
 		if right, ok := a.replaced[string(m.GetParameters())]; ok {
 			m.Parameters = right
 		}
@@ -284,8 +305,27 @@ func (a *Again) renew(m proto.Message, subject string, place statement.Place, ol
 	return nil
 }
 
-// parameters applies a draft's changes to the ledger's current version of the parameters, and moves the
-// effective time past the meter's newest measurement.
+// checkNotCorrected refuses a correction if one that overtook it is about the same statement.
+func (a *Again) checkNotCorrected(m *recordv1.Correction, old *recordv1.StatementHeader) error {
+	l, err := a.lineageOf(old)
+	if err != nil {
+		return err
+	}
+	for _, st := range l.stated[max(old.GetSequence(), 1)-1:] {
+		other := new(recordv1.Correction)
+		if err := record.Decode(st.Envelope.Payload, record.MaxBytes, other); err != nil {
+			return err
+		}
+		if other.GetCorrected().GetIndex() == m.GetCorrected().GetIndex() {
+			return fmt.Errorf("a newer correction is about the same statement: look at it, and draft this one again with %s",
+				timeline.CorrectCommand(Batch{st.Envelope}))
+		}
+	}
+	return nil
+}
+
+// parameters merges a draft with the meter's recorded values, and moves the effective time past the meter's newest
+// measurement.
 func (a *Again) parameters(m *recordv1.MeterParameters, subject string, old *recordv1.StatementHeader) error {
 	meter, err := state.GetMeter(a.Ledger, m.GetMeterId())
 	if err != nil {
@@ -294,24 +334,8 @@ func (a *Again) parameters(m *recordv1.MeterParameters, subject string, old *rec
 	if meter == nil {
 		return errors.New("the meter is not registered")
 	}
-	newest, err := state.ParametersAt(meter, math.MaxInt64)
-	if err != nil {
+	if err := a.merge(m, old, meter); err != nil {
 		return err
-	}
-	before, err := state.ParametersAt(asDrafted(meter, old.GetSequence()), math.MaxInt64)
-	if err != nil {
-		return err
-	}
-	if base := m.GetVersion() - 1; base != before.Version {
-		return fmt.Errorf("it is based on version %d of the parameters, but the ledger does not have that version: "+
-			"draft the change again with the command or the form that made it", base)
-	}
-	if err := rebase(m, before, newest); err != nil {
-		return err
-	}
-	if newest.Version != before.Version {
-		a.remark("%s: version %d of its parameters was recorded meanwhile; the new draft keeps the changes of that "+
-			"version", subject, newest.Version)
 	}
 	m.Version = state.NextVersion(meter)
 	earliest := a.Meters[m.GetMeterId()].GetNewestCapturedAtUnixNano()
@@ -335,6 +359,59 @@ func (a *Again) parameters(m *recordv1.MeterParameters, subject string, old *rec
 	return nil
 }
 
+// merge gives a draft the changes that were recorded since it was made.
+func (a *Again) merge(m *recordv1.MeterParameters, old *recordv1.StatementHeader, meter *statev1.Meter) error {
+	if _, err := record.Digest32("algorithm", m.GetAlgorithm()); err != nil {
+		return err
+	}
+	ancestors, recorded, err := a.versionsFor(m, old, meter)
+	if err != nil {
+		return err
+	}
+	sums := []digest.Digest{digest.Digest(m.GetAlgorithm()), recorded.Algorithm}
+	for _, p := range ancestors {
+		sums = append(sums, p.Algorithm)
+	}
+	if err := a.loadModules(sums); err != nil {
+		return err
+	}
+
+	drafted := ranges.Stated(proto.CloneOf(m), recorded.Channels)
+	merged := mergeInto(m, ancestors, recorded, a.modules)
+	if len(merged.conflicts) > 0 {
+		return errConflicts(merged.conflicts...)
+	}
+	if len(merged.kept) == 0 {
+		return nil
+	}
+	for _, excess := range ranges.Introduced(ranges.Stated(m, recorded.Channels), ranges.Recorded(recorded)) {
+		if !slices.Contains(ranges.Exceeded(drafted), excess) {
+			return fmt.Errorf("together with the changes that were recorded meanwhile, %s", excess.Refusal())
+		}
+	}
+	a.remark("%s: the new draft keeps the changes that were recorded meanwhile: %s", old.GetSubject(),
+		strings.Join(merged.kept, ", "))
+	return nil
+}
+
+// loadModules adds the approved ones among the given modules to a.modules.
+func (a *Again) loadModules(sums []digest.Digest) error {
+	for _, sum := range sums {
+		if slices.ContainsFunc(a.modules, func(m typeapproval.Module) bool { return m.Digest == sum }) {
+			continue
+		}
+		terms, err := typeapproval.Approved(a.Ledger, sum)
+		if err != nil {
+			return err
+		}
+		if terms != nil {
+			a.modules = append(a.modules,
+				typeapproval.Module{Digest: sum, Name: terms.ModuleName, Version: terms.ModuleVersion, Schema: terms.Schema})
+		}
+	}
+	return nil
+}
+
 // Postponed returns the default time from which a meter's new parameters apply. The ledger refuses them once it has a
 // capture from that time on. For a meter in service that measured in the last 24 hours, the time is therefore a full
 // hour that leaves the signers twice the time that they took before, from one hour to three days. Otherwise it is now.
@@ -344,41 +421,6 @@ func Postponed(meter *ledgerv1.ListedMeter, now time.Time, took time.Duration) (
 		return now.UnixNano()
 	}
 	return now.Add(max(2*min(took, 36*time.Hour), time.Hour) + time.Hour).Truncate(time.Hour).UnixNano()
-}
-
-// rebase updates the fields of m that the draft did not change. Each field that is the same in m and in the old
-// version (before) gets its value from the newest version.
-func rebase(m *recordv1.MeterParameters, before, newest *claim.Parameters) error {
-	sameModule := bytes.Equal(m.GetAlgorithm(), before.Algorithm.Bytes()) && len(m.GetParameters()) == len(before.Values)
-	switch {
-	case before.Algorithm == newest.Algorithm && slices.Equal(before.Values, newest.Values):
-	case sameModule && slices.Equal(m.GetParameters(), before.Values):
-		m.Algorithm = newest.Algorithm.Bytes()
-		m.Parameters = slices.Clone(newest.Values)
-	case sameModule && before.Algorithm == newest.Algorithm && len(before.Values) == len(newest.Values):
-		for i := range m.GetParameters() {
-			follow(&m.Parameters[i], before.Values[i], newest.Values[i])
-		}
-	default:
-		return errors.New("a change of the module cannot be merged with another change of the module or its " +
-			"parameters: draft it again with \"lacre meter parameters\"")
-	}
-	m.Site = cmp.Or(m.GetSite(), new(recordv1.Site))
-	follow(&m.SampleRateMillihertz, before.SampleRateMillihertz, newest.SampleRateMillihertz)
-	follow(&m.Site.Name, before.Site.GetName(), newest.Site.GetName())
-	follow(&m.Site.Lane, before.Site.GetLane(), newest.Site.GetLane())
-	follow(&m.Site.LatitudeE7, before.Site.GetLatitudeE7(), newest.Site.GetLatitudeE7())
-	follow(&m.Site.LongitudeE7, before.Site.GetLongitudeE7(), newest.Site.GetLongitudeE7())
-	follow(&m.Seal, before.Seal, newest.Seal)
-	follow(&m.NationalTable, before.NationalTable, newest.NationalTable)
-	return nil
-}
-
-// follow gives a field the newest value, unless the draft changed it.
-func follow[T comparable](field *T, before, newest T) {
-	if *field == before {
-		*field = newest
-	}
 }
 
 // Unsigned encodes the statements as drafts, with notes about the ledger. An approval is written as its

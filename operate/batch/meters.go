@@ -59,10 +59,10 @@ type Drafting struct {
 	// change cannot set. If Listed is nil, only the output of "lacre meter list" may have such columns.
 	Listed func(meters []string) (map[string]*ledgerv1.ListedMeter, error)
 	// Base, if not nil, returns the values that a meter keeps where a table of parameters names none. The default is
-	// the meter's newest version.
+	// the meter's newest version, after the corrections in Stated.
 	Base func(id string, meter *statev1.Meter) (*claim.Parameters, error)
 	// Stated, if not nil, returns the statements on a meter and their corrections. It may return none if no correction
-	// changes the values that a listing shows.
+	// changes the meter's values.
 	Stated func(id string, meter *statev1.Meter) ([]receipt.Stated, error)
 	// Begin, if not nil, returns when a meter's parameters begin if its line has no time. The default is Now.
 	Begin func(id string, meter *statev1.Meter) (unixNano int64)
@@ -409,12 +409,18 @@ func (d *Drafting) parameters(l *line, id string, place statement.Place) (proto.
 	if err != nil {
 		return nil, err
 	}
-	before, err := d.base(id, meter)
+	var stated []receipt.Stated
+	if d.Stated != nil {
+		if stated, err = d.Stated(id, meter); err != nil {
+			return nil, err
+		}
+	}
+	before, err := d.base(id, meter, stated)
 	if err != nil {
 		return nil, err
 	}
 	if !l.form {
-		if err := d.keepUnedited(l, id, meter, before); err != nil {
+		if err := d.keepUnedited(l, meter, stated, before); err != nil {
 			return nil, err
 		}
 	}
@@ -446,6 +452,11 @@ func (d *Drafting) parameters(l *line, id string, place statement.Place) (proto.
 	l.refuseDropped(&module.Schema)
 	m.Algorithm = module.Digest.Bytes()
 	m.Parameters = d.stations.values(l, &module.Schema, old)
+	if len(*l.faults) == faults && l.listing {
+		if err := d.refuseConflicts(l, m, meter, stated, before); err != nil {
+			return nil, err
+		}
+	}
 	if len(*l.faults) == faults {
 		l.refuseExcesses(ranges.Introduced(ranges.Stated(m, before.Channels), ranges.Recorded(before)))
 	}
@@ -463,9 +474,9 @@ func (d *Drafting) parameters(l *line, id string, place statement.Place) (proto.
 }
 
 // base returns the values that new parameters start from.
-func (d *Drafting) base(id string, meter *statev1.Meter) (*claim.Parameters, error) {
+func (d *Drafting) base(id string, meter *statev1.Meter, stated []receipt.Stated) (*claim.Parameters, error) {
 	if d.Base != nil {
 		return d.Base(id, meter)
 	}
-	return state.ParametersAt(meter, math.MaxInt64)
+	return finalValues(meter, stated)
 }

@@ -270,7 +270,7 @@ func (f *Folder) pending(files []Found, judge func(Found) (*Judge, error)) (*Pen
 	}
 	p.NextStep = p.step(known, apart)
 	if p.Place == PlacePassed && repeats(p.About) {
-		p.NextStep = errCorrectAgain.Error()
+		p.NextStep = errCorrectAgain(merged).Error()
 	}
 	return p, nil
 }

@@ -2,11 +2,12 @@ package batch
 
 import (
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
@@ -14,32 +15,28 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/internal/objections"
+	"github.com/lacre-metrology/lacre/internal/objections/timeline"
+	"github.com/lacre-metrology/lacre/operate/parameters"
+	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
 // This file tells the cells of a listing that the examiner edited from those that were only exported. A listing shows
-// the parameters in force, as corrected, so copying all its cells would undo every scheduled change.
+// the parameters in force, as corrected, so copying all its cells would undo every scheduled change. The edits are then
+// merged with the meter's final values. The ancestor is what the export showed.
 
-// keepUnedited makes the cells that show today's parameters yield the values of base. It reports a fault for a cell
-// that may be either an edit or out of date.
-func (d *Drafting) keepUnedited(l *line, id string, meter *statev1.Meter, base *claim.Parameters) (err error) {
-	var stated []receipt.Stated
-	if d.Stated != nil {
-		if stated, err = d.Stated(id, meter); err != nil {
-			return err
-		}
-	}
-	inForce, shown, err := d.cellsAt(meter, stated, d.Now.UnixNano())
+// keepUnedited makes the cells that show today's parameters yield the values of base.
+func (d *Drafting) keepUnedited(l *line, meter *statev1.Meter, stated []receipt.Stated, base *claim.Parameters) error {
+	inForce, corrected, err := listedAt(meter, stated, d.Now.UnixNano())
 	if err != nil {
 		return err
 	}
+	shown := d.cellsOf(corrected)
 	if !l.listing {
-		l.refuseUndoing(inForce, shown, d.cellsOf(base))
+		l.refuseUndoing(d.cellsOf(inForce), shown, d.cellsOf(base))
 		return nil
-	}
-	if err := d.refuseOutdated(l, meter, stated, shown); err != nil {
-		return err
 	}
 	unedited := func(name string) bool { return !l.has(name) || l.shows(name, shown[name]) }
 	if !unedited("module") || !unedited("algorithm") { // moduleText needs both
@@ -66,64 +63,81 @@ func (l *line) refuseUndoing(inForce, corrected, scheduled map[string]string) {
 	}
 }
 
-// refuseOutdated reports a fault for each cell that differs from today's, but has a value that an earlier export may
-// have shown. The line's last measurement bounds the age of the export.
-func (d *Drafting) refuseOutdated(l *line, meter *statev1.Meter, stated []receipt.Stated,
-	today map[string]string) error {
+// refuseConflicts reports a fault for each field that m, which is base with the edits of a listing's line, changes
+// although the export may not have shown its value in base.
+func (d *Drafting) refuseConflicts(l *line, m *recordv1.MeterParameters, meter *statev1.Meter, stated []receipt.Stated,
+	base *claim.Parameters) error {
+	if proto.Equal(m, parameters.Values(base)) {
+		return nil
+	}
 	since, _ := notation.ParseMoment(l.text("last-measurement")) // without it, the export may have any age.
-	times := []int64{since}
+	exported, err := listedBetween(meter, stated, since, d.Now.UnixNano())
+	if err != nil {
+		return err
+	}
+	for i, st := range stated {
+		if st.Envelope.PayloadType != record.TypeCorrection || visibleAt(st, since) {
+			continue
+		}
+		uncorrected, err := timeline.New(stated[:i])
+		if err != nil {
+			return err
+		}
+		until := d.Now.UnixNano()
+		if visibleAt(st, until) {
+			until = st.BlockTimeUnixNano + maxReaderLag
+		}
+		earlier, err := listedBetween(uncorrected.Meter, stated[:i], since, until)
+		if err != nil {
+			return err
+		}
+		exported = append(exported, earlier...)
+	}
+
+	// With base among the ancestors, no cell that keepUnedited has left is taken for unedited and dropped.
+	for _, c := range mergeInto(m, append(exported, base), base, d.Modules).conflicts {
+		if c.column == statement.Spacing && l.has("spacing") {
+			c.column = "spacing"
+		}
+		l.fault(c.column, "%s would undo the change from %s to %s, which this list may not show: export it again or, if "+
+			"the value is intended, use a table with only the meter and that value", c.drafted, c.ancestor, c.recorded)
+	}
+	return nil
+}
+
+// listedBetween returns the values that a listing showed in a period, the newest first.
+func listedBetween(meter *statev1.Meter, stated []receipt.Stated, from, until int64) ([]*claim.Parameters, error) {
+	times := []int64{from, until}
 	for _, v := range meter.GetParameters() {
 		times = append(times, v.GetFromUnixNano()+int64(time.Microsecond)) // skips the carriers of corrections
 	}
 	for _, r := range meter.GetReverifications() {
 		times = append(times, r.GetFromUnixNano())
 	}
-	outdated := make(map[string]bool)
-	for _, at := range times {
-		if at < since || at > d.Now.UnixNano() {
+	slices.Sort(times)
+
+	var all []*claim.Parameters
+	for _, at := range slices.Backward(times) {
+		if at < min(from, until) || at > until {
 			continue
 		}
-		for _, known := range beforeEachCorrection(stated) {
-			_, exported, err := d.cellsAt(meter, known, at)
-			if err != nil {
-				return err
-			}
-			for name, text := range exported {
-				if l.shows(name, text) && !l.shows(name, today[name]) {
-					outdated[name] = true
-				}
-			}
+		_, shown, err := listedAt(meter, stated, at)
+		if err != nil {
+			return nil, err
 		}
+		all = append(all, shown)
 	}
-	for _, name := range slices.Sorted(maps.Keys(outdated)) {
-		l.fault(name, "%q was changed to %q, perhaps after this list was exported: export it again or, to restore the "+
-			"old value, use a table with only the meter and that value", l.text(name), today[name])
-	}
-	return nil
+	return all, nil
 }
 
-// beforeEachCorrection returns the statements that preceded each correction, and finally all of them.
-func beforeEachCorrection(stated []receipt.Stated) (prefixes [][]receipt.Stated) {
-	for i, st := range stated {
-		if st.Envelope.PayloadType == record.TypeCorrection {
-			prefixes = append(prefixes, stated[:i])
-		}
-	}
-	return append(prefixes, stated)
-}
-
-// cellsAt returns the cells for the parameters in force at a time, before and after the corrections in stated.
-func (d *Drafting) cellsAt(meter *statev1.Meter, stated []receipt.Stated,
-	unixNano int64) (inForce, corrected map[string]string, _ error) {
-	p, err := state.ParametersAt(meter, unixNano)
-	if err != nil {
+// listedAt returns the parameters in force at a time, before and after the corrections in stated.
+func listedAt(meter *statev1.Meter, stated []receipt.Stated, unixNano int64) (inForce, corrected *claim.Parameters,
+	err error) {
+	if inForce, err = state.ParametersAt(meter, unixNano); err != nil {
 		return nil, nil, err
 	}
-	right, _, err := objections.AsCorrected(p, stated)
-	if err != nil {
-		return nil, nil, err
-	}
-	return d.cellsOf(p), d.cellsOf(right), nil
+	corrected, _, err = objections.AsCorrected(inForce, stated)
+	return inForce, corrected, err
 }
 
 // cellsOf returns the cells that a listing has for parameters, by name.

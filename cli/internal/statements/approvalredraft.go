@@ -25,8 +25,12 @@ meter measured after its new parameters were due to take effect (OVERLAPPING).
 This command drafts the same change against the current ledger. The new draft
 must be signed again.
 
-Changes made by the other statement are kept: a doubt adds its period to those
-of today. If they cannot be kept, as with the end of a doubt, the command fails.
+Changes that were recorded meanwhile are kept. Parameters are merged field by
+field, and a doubt adds its period to those of today. The command fails if both
+sides changed a field, a suspension, a verification, a successor or a
+responsibility, and shows the earlier, the recorded and the drafted value. It
+also fails for the end of a doubt, and for a correction that was overtaken by
+new parameters.
 
 If a measurement has overtaken new parameters, they take effect at --at or, by
 default, at a full hour that leaves the signers twice as long as they took, and

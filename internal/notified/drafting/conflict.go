@@ -48,6 +48,7 @@ func refused(cause error, advice string) conflict {
 type overlay struct {
 	*timeline.Timeline
 	id       string
+	file     []*envelope.Envelope
 	own      map[digest.Digest]bool   // the file's statements
 	pending  map[digest.Digest]bool   // those that are not recorded yet
 	indexes  map[digest.Digest]uint64 // of the recorded statements
@@ -87,6 +88,7 @@ func newOverlay(id string, recorded []receipt.Stated, own []proto.Message, pendi
 	stated := slices.Clone(recorded)
 	for _, m := range own {
 		e := envelopeOf(m)
+		o.file = append(o.file, e)
 		o.own[e.Digest()] = true
 		o.subjects[headerOf(m).GetSubject()] = true
 		if _, known := o.indexes[e.Digest()]; known || !pending {
@@ -103,6 +105,11 @@ func newOverlay(id string, recorded []receipt.Stated, own []proto.Message, pendi
 	var err error
 	o.Timeline, err = timeline.New(stated)
 	return o, err
+}
+
+// correctAgain returns the remedy for a correction in the file that was overtaken.
+func (o *overlay) correctAgain() string {
+	return "draft the correction again with " + timeline.CorrectCommand(o.file)
 }
 
 // ownDoubtAbout reports whether the newest doubt about a version is in the file.
@@ -139,7 +146,7 @@ func (o *overlay) outdated(h timeline.Handover) conflict {
 		h.From.Number, o.id)
 	switch {
 	case h.To.Setting != h.To.Number:
-		return refused(changed, `draft the correction again with "lacre meter correct"`)
+		return refused(changed, o.correctAgain())
 	case len(h.Lost) > 0:
 		return conflict{fmt.Errorf("not submitted: %w", h.Refusal(o.id)), true}
 	}
@@ -248,7 +255,7 @@ func (o *overlay) copies() (found []conflict, _ error) {
 		case o.pending[next.Statement]:
 			found = append(found, refused(cause, "draft the change again with the command or the form that made it"))
 		case o.pending[st.Envelope.Digest()]:
-			found = append(found, refused(cause, `draft the correction again with "lacre meter correct"`))
+			found = append(found, refused(cause, o.correctAgain()))
 		case next.Values.Statement == next.Statement: // it has not been corrected since
 			found = append(found, conflict{err: remedy.With(cause, fmt.Sprintf(`both are recorded; correct any wrong `+
 				`values with "lacre meter correct %s --statement %d"`, o.id, next.Number))})

@@ -13,7 +13,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/governance"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -141,14 +140,8 @@ func (d *Desk) Redraft(ctx context.Context, b batch.Batch, atUnixNano int64) (*D
 	if err != nil {
 		return nil, err
 	}
-	for _, m := range b.Messages() {
-		if p, ok := m.(*recordv1.MeterParameters); ok {
-			if err := d.checkMergeable(ctx, ledger, p); err != nil {
-				return nil, err
-			}
-		}
-	}
 	again := batch.Again{Ledger: ledger, Meters: known.Meters, NetworkID: network, Now: now, AtUnixNano: atUnixNano}
+	again.History = d.historyOf(ctx, ledger, b)
 	drafted, err := again.Draft(b)
 	if err != nil {
 		return nil, err

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/core/approval"
-	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -222,7 +221,6 @@ func (d *Desk) DraftBatch(ctx context.Context, t Batch) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	table.Base = func(id string, meter *statev1.Meter) (*claim.Parameters, error) { return d.finalValues(ctx, id, meter) }
 	table.Stated = func(id string, meter *statev1.Meter) ([]receipt.Stated, error) {
 		if meter.GetLastCorrection() == nil {
 			return nil, nil

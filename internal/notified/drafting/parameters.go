@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -20,7 +18,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
-	"github.com/lacre-metrology/lacre/internal/objections/timeline"
 	"github.com/lacre-metrology/lacre/internal/review/ranges"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/parameters"
@@ -200,64 +197,6 @@ func replacedParameters(ledger state.View, b batch.Batch) (replaced batch.Batch,
 		}
 	}
 	return replaced, nil
-}
-
-// asRecorded reports whether each version of a meter's parameters held its true values while it was the newest. If so,
-// drafting need not read the meter's history.
-func asRecorded(meter *statev1.Meter) bool {
-	if meter.GetLastCorrection() != nil && len(meter.GetParameters()) > 1 {
-		return false
-	}
-	return !slices.ContainsFunc(meter.GetParameters(), func(v *statev1.Version) bool {
-		role, _ := timeline.RoleOf(timeline.StatementOf(v).GetReason())
-		return role == timeline.CarrierRole
-	})
-}
-
-// finalValues is timeline.final for a meter of a table.
-func (d *Desk) finalValues(ctx context.Context, id string, meter *statev1.Meter) (*claim.Parameters, error) {
-	if asRecorded(meter) {
-		return state.ParametersAt(meter, math.MaxInt64)
-	}
-	life, err := d.MeterLife(ctx, id)
-	if err != nil {
-		return nil, err
-	}
-	t, err := life.timeline()
-	if err != nil {
-		return nil, err
-	}
-	return t.Final(), nil
-}
-
-// checkMergeable refuses to redraft parameters if the newest version, now or when they were drafted, did not hold the
-// meter's true values. batch.Again merges with those two versions.
-func (d *Desk) checkMergeable(ctx context.Context, ledger *follower.Snapshot, p *recordv1.MeterParameters) error {
-	meter, err := state.GetMeter(ledger, p.GetMeterId())
-	if err != nil || asRecorded(meter) {
-		return err
-	}
-	life, err := d.on(ledger).MeterLife(ctx, p.GetMeterId())
-	if err != nil {
-		return err
-	}
-	t, err := life.timeline()
-	if err != nil {
-		return err
-	}
-	then := t.Versions[0]
-	for _, v := range t.Versions {
-		if v.Number < p.GetHeader().GetSequence() {
-			then = v
-		}
-	}
-	for _, v := range []*timeline.Version{then, t.At(math.MaxInt64)} {
-		if v.Carrier || v.Values.FromUnixNano < v.From { // the latter was corrected to an earlier version
-			return fmt.Errorf("a correction has replaced the values in statement %d of meter %s: draft the change again "+
-				"with the command or the form that made it", v.Number, life.ID)
-		}
-	}
-	return nil
 }
 
 func replace[T any](old, with *T) {

@@ -2,10 +2,12 @@ package drafting
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/history"
@@ -22,7 +24,7 @@ import (
 )
 
 // This file prepares the redraft of doubts and corrections. Each replaces an earlier statement, so its own change shows
-// only in the history of its subject, which batch.Again does not have.
+// only in the history of its subject. It also reads the history that batch.Again asks for.
 
 // A past is the certified ledger with the statements that a file's doubts and corrections depend on.
 type past struct {
@@ -57,6 +59,36 @@ func (p past) on(subject string) []receipt.Stated {
 	return p.chronicle.On(subject, p.ledger.Head().Height)
 }
 
+// historyOf returns the History of a batch.Again that redrafts b on a ledger. The first call reads the statements on
+// all subjects of b.
+func (d *Desk) historyOf(ctx context.Context, ledger *follower.Snapshot,
+	b batch.Batch) func(...string) ([]receipt.Stated, error) {
+	height := ledger.Head().Height
+	read := sync.OnceValues(func() (*history.Chronicle, error) {
+		var subjects []string
+		for _, m := range b.Messages() {
+			subjects = append(subjects, headerOf(m).GetSubject())
+			if about, ok := m.(interface{ GetMeterId() string }); ok {
+				subjects = append(subjects, record.SubjectCorrection(about.GetMeterId()))
+			}
+		}
+		chronicle := history.NewChronicle(history.NoRecord, subjects...)
+		_, err := d.certifiedSince(ctx, ledger.Config().NetworkID, height, chronicle)
+		return chronicle, err
+	})
+	return func(subjects ...string) (stated []receipt.Stated, _ error) {
+		chronicle, err := read()
+		if err != nil {
+			return nil, err
+		}
+		for _, subject := range subjects {
+			stated = append(stated, chronicle.On(subject, height)...)
+		}
+		slices.SortFunc(stated, func(a, b receipt.Stated) int { return cmp.Compare(a.Index, b.Index) })
+		return stated, nil
+	}
+}
+
 // rebase returns b with its doubts applied to today's. It refuses a doubt or a correction that would undo a statement
 // that was recorded meanwhile.
 func (p past) rebase(b batch.Batch) (batch.Batch, error) {
@@ -72,7 +104,7 @@ func (p past) rebase(b batch.Batch) (batch.Batch, error) {
 		case *recordv1.Doubt:
 			rebased[i], err = p.rebaseDoubt(e, m)
 		case *recordv1.Correction:
-			err = p.checkCorrection(e, m)
+			err = p.checkCorrection(b, e, m)
 		}
 		if err != nil {
 			return nil, err
@@ -126,30 +158,18 @@ func (p past) rebaseDoubt(e *envelope.Envelope, m *recordv1.Doubt) (*envelope.En
 	return newest, nil
 }
 
-// checkCorrection refuses a correction if its statement was corrected meanwhile, or if parameters that were recorded
-// meanwhile may have copied those that it corrects.
-func (p past) checkCorrection(e *envelope.Envelope, m *recordv1.Correction) error {
-	errChanged := fmt.Errorf("meter %s has a newer correction or newer parameters, which this correction does not take "+
-		`into account: draft it again with "lacre meter correct"`, m.GetMeterId())
-	recorded := p.on(m.GetHeader().GetSubject())
-	if n := len(recorded); n > 0 && recorded[n-1].Envelope.Digest() == e.Digest() {
-		return nil // batch.Again leaves it out
-	}
-	for _, st := range recorded {
-		other := new(recordv1.Correction)
-		if err := record.Decode(st.Envelope.Payload, record.MaxBytes, other); err != nil {
-			return err
-		}
-		if other.GetHeader().GetSequence() >= m.GetHeader().GetSequence() &&
-			other.GetCorrected().GetIndex() == m.GetCorrected().GetIndex() {
-			return errChanged
-		}
+// checkCorrection refuses a correction in b if parameters that were recorded meanwhile may have copied those that it
+// corrects.
+func (p past) checkCorrection(b batch.Batch, e *envelope.Envelope, m *recordv1.Correction) error {
+	isOwn := func(st receipt.Stated) bool { return st.Envelope.Digest() == e.Digest() }
+	if !correctsParameters(m) || slices.ContainsFunc(p.on(m.GetHeader().GetSubject()), isOwn) {
+		return nil // batch.Again leaves out a recorded one
 	}
 	for _, st := range p.on(record.SubjectMeter(m.GetMeterId())) {
 		right := bytes.Equal(st.Envelope.Digest().Bytes(), m.GetParameters())
-		if st.Envelope.PayloadType == record.TypeMeterParameters && !right && correctsParameters(m) &&
-			timeline.DraftedBefore(m.GetHeader(), st) {
-			return errChanged
+		if st.Envelope.PayloadType == record.TypeMeterParameters && !right && timeline.DraftedBefore(m.GetHeader(), st) {
+			return fmt.Errorf("meter %s has newer parameters, which this correction does not take into account: draft it "+
+				"again with %s", m.GetMeterId(), timeline.CorrectCommand(b))
 		}
 	}
 	return nil

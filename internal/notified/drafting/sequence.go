@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/objections/timeline"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/follower"
@@ -134,7 +135,7 @@ func (d *Desk) locate(ctx context.Context, b batch.Batch) (*follower.Snapshot, [
 func unfinished(b batch.Batch, recorded int, cause error) error {
 	remedy := "Submit the same file again once the cause is fixed"
 	if Overtaken(cause) {
-		remedy = `Draft the correction again with "lacre meter correct"`
+		remedy = "Draft the correction again with " + timeline.CorrectCommand(b)
 	}
 	if recorded > 0 {
 		remedy += "; until the correction is finished, the meter's new measurements may be contested"
