@@ -382,7 +382,8 @@ func TestRedraftOfDecisions(t *testing.T) {
 		},
 		"a transfer replaces no other": func(r race) {
 			to := func(body string) *recordv1.Responsibility {
-				return &recordv1.Responsibility{Header: r.Header("responsibility/meter/a"), About: "meter/a", NotifiedBody: body}
+				return &recordv1.Responsibility{Header: r.Header("responsibility/meter/a"), About: "meter/a",
+					NotifiedBody: body}
 			}
 			mine := to("south")
 			r.Accept(r.Sign(to("nb"), statetest.Root("org-00"), statetest.Root("org-01"), statetest.Root("org-02")))
