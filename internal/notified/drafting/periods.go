@@ -5,6 +5,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strconv"
 
 	"google.golang.org/protobuf/proto"
 
@@ -120,6 +121,7 @@ func (s *summariser) periods() (phrases []Phrase) {
 		}
 		phrases = append(phrases, s.periodsOf(id, s.revisions[id])...)
 		phrases = append(phrases, s.copiesLeft(id, s.revisions[id])...)
+		phrases = append(phrases, s.doubtedAgain(id, s.revisions[id])...)
 	}
 	if complete && len(phrases) > 0 {
 		phrases = append(phrases, Phrase{key: "other periods"})
@@ -170,6 +172,22 @@ func (s *summariser) copiesLeft(id string, r *revision) (phrases []Phrase) {
 	for _, setting := range slices.Sorted(maps.Keys(left)) {
 		phrases = append(phrases, Phrase{"copy left", with{"who": s.named(record.SubjectMeter(id)),
 			"statement": int(setting), "list": left[setting]}})
+	}
+	return phrases
+}
+
+// doubtedAgain returns a warning for each version to which a revision gives the doubted values of the version before
+// it, without their doubt.
+func (s *summariser) doubtedAgain(id string, r *revision) (phrases []Phrase) {
+	for _, v := range r.before.Versions {
+		if len(s.correctedIn(r, v)) == 0 || r.before.Copies(v) {
+			continue
+		}
+		corrected := r.after.Numbered(v.Number)
+		if h := r.after.HandoverTo(corrected); r.after.Copies(corrected) && len(h.Ended) > 0 {
+			phrases = append(phrases, Phrase{"doubted again", with{"who": s.named(record.SubjectMeter(id)),
+				"statement": int(h.To.Number), "old": int(h.From.Number), "name": strconv.Quote(h.Reason())}})
+		}
 	}
 	return phrases
 }
