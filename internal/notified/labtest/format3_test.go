@@ -52,6 +52,9 @@ func TestRulesOfTheThirdFormat(t *testing.T) {
 			if finding.Class != want || result.Format != wantFormat || !strings.Contains(result.Text(), c.says) {
 				t.Fatalf("got %s in %s, want %s and %q in:\n%s", finding.Class, result.Format, want, c.says, result.Text())
 			}
+			if fault := SchemaFault(&result.Schema); !strings.Contains(result.VerdictLine(), fault) {
+				t.Errorf("the verdict %q does not name the cause %q", result.VerdictLine(), fault)
+			}
 			found, err := finding.Report.Find(t.Context(), []string{filepath.Dir(test.Recordings[0].Path)})
 			check(t, err)
 			verdict, detail := finding.Report.Rerun(t.Context(), test.Module, found, read)

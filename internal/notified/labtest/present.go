@@ -172,9 +172,13 @@ func (r *Result) Text() string {
 	return b.String()
 }
 
-// VerdictLine returns the verdict with what it covers.
+// VerdictLine returns the verdict with what it covers. If the schema is at fault, it also returns the cause.
 func (r *Result) VerdictLine() string {
-	return strings.ToUpper(headlines[r.Verdict]) + ": " + r.conclusion()
+	text := strings.ToUpper(headlines[r.Verdict]) + ": " + r.conclusion()
+	if fault := SchemaFault(&r.Schema); fault != "" && r.Criteria.Schema == fail {
+		text += "; " + fault
+	}
+	return text
 }
 
 // ProposedFuelLimit returns a fuel limit for the approval, or 0 if the test failed or was inconclusive. The
