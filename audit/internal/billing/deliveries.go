@@ -133,11 +133,12 @@ func (m *billedMeter) addDelivery(o *Options, row Row, s *sample) {
 
 // reportSentTwice records r as a fault of the period in which it was captured.
 func (d *deliveryLog) reportSentTwice(r Repeat) {
+	const format = "sent twice: counter %d has the same raw vector, and overlaps it in time"
 	d.faults = append(d.faults, deliveryFault{
 		counters: oneCounter(r.Counter),
 		earliest: r.From,
 		latest:   r.From,
-		why:      fmt.Sprintf("sent twice: counter %d has the same raw vector, and overlaps it in time", r.OtherCounter),
+		why:      fmt.Sprintf(format, r.OtherCounter),
 	})
 }
 

@@ -61,9 +61,9 @@ import (
 // no running total, an amount may change as its bill becomes incomplete. The generator also leaves out a session that
 // joins records from both sides of a restart and of energy that flowed between sessions.
 //
-// Separate deliveries, and windows of generated modules, have their own generator in deliveries_test.go. It includes
-// heartbeats during a delivery, hidden test signals, hidden conflicts and recordings that are sent twice, and excuses
-// none of them. `make bills` runs it for a tenth as many histories.
+// Separate deliveries, and windows of generated modules, have their own generator in modeldeliveries_test.go. It
+// includes heartbeats during a delivery, hidden test signals, hidden conflicts and recordings that are sent twice, and
+// excuses none of them. `make bills` runs it for a tenth as many histories.
 
 var deliveries = flag.Int("deliveries", 0, "number of deliveries to generate from a fresh seed")
 
