@@ -237,7 +237,7 @@ class Measurements(unittest.TestCase):
                 ("1", ["plain.bundle", "--max-fuel", "9", *speed], 2,
                  "not recomputed: the module needs more than 9 fuel"),
                 ("1", ["plain.bundle"], 2, "not recomputed: give --module"),
-                ("1", ["plain.bundle.standing"], 0, "usable as of"),  # it has no raw vector
+                ("1", ["plain.bundle.standing"], 0, "signed a counter twice"),  # it has no raw vector
                 ("true", ["doubted.bundle"], 1, "the outcome is contested"),
                 ("1", ["corrected.bundle", *speed], 1, "the outcome is corrected"),
                 ("1", ["refused.bundle"], 1, "the outcome is refused"),

@@ -610,6 +610,10 @@ def print_report(path: str, report: dict[str, Any]) -> None:
     show("%s: %s" % (report["verdict"], report["conclusion"]))
 
 
+OFFLINE_PROVISO = (", unless the meter's key signed a counter twice, or the files omit a canary test; "
+                   'only "lacre receipt verify --today" checks that')
+
+
 def strict_exit(report: dict[str, Any]) -> tuple[int, str]:
     """Returns the exit code under --strict, and a line that explains it. See docs/reference/commands.md."""
     a = report["assessment"]
@@ -624,7 +628,7 @@ def strict_exit(report: dict[str, Any]) -> tuple[int, str]:
     if has_raw_vector and steps["re-execution"]["verdict"] != VERIFIED:
         why = steps["re-execution"]["detail"]
         return EXIT[UNDECIDABLE], "not known to be usable: the result was not recomputed: " + why
-    return EXIT[VERIFIED], "usable as of " + a["asOf"]
+    return EXIT[VERIFIED], "usable as of " + a["asOf"] + OFFLINE_PROVISO
 
 
 def strict_by_default() -> bool:

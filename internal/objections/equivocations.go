@@ -21,6 +21,9 @@ type Equivocations struct {
 	unproven bool
 }
 
+// Unproven reports whether the equivocations rest on a replica's word.
+func (q *Equivocations) Unproven() bool { return q.unproven }
+
 // Of returns the equivocations of a meter, or nil if q is nil. The caller must not modify the list.
 func (q *Equivocations) Of(meter string) *receipt.Equivocations {
 	if q == nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 // RowTable returns a human-readable table on stdout.
@@ -43,6 +44,19 @@ func (r *Result) NoteFile(path string, unusable uint64, stale []measurements.Sta
 	case len(stale) > 0:
 		r.Unusable = fmt.Sprintf("%s: %s", path, stale[0])
 	}
+}
+
+// NoteEquivocations adds to r whether v proves the equivocations. The earlier rows of an output file need that, because
+// their caveats are not rechecked.
+func (r *Result) NoteEquivocations(ctx context.Context, v *view.View) error {
+	found, err := v.Equivocations(ctx, v.Ledger.Head)
+	if err != nil {
+		return err
+	}
+	if found.Unproven() {
+		r.equivocationsUnproven = true
+	}
+	return nil
 }
 
 // Judged is like JudgedRow for a listing that also has a replica prove statements.

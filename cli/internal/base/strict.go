@@ -51,11 +51,21 @@ func (a *App) applyStrictVariable(c *cobra.Command) error {
 	return nil
 }
 
+const (
+	whyUnproven = "only one replica's word shows that the meter's key signed no counter twice; the proof needs " +
+		"record version 5, and may need an observer's key (--as) or another replica (--server)"
+	offlineProviso = ", unless the meter's key signed a counter twice, or the files omit a canary test; " +
+		"only --today checks that"
+)
+
 // A Result holds the facts that decide whether a command's output may be used. Each text is empty or gives a reason.
 type Result struct {
 	Unusable      string // why the answer is no, whatever the assessments are
 	Incomplete    string // why a part of the period or of the answer may be missing
 	NotRecomputed string // why a result was not recomputed, although its raw vector exists
+	Offline       bool   // the assessments rest on files alone
+
+	equivocationsUnproven bool // only a replica's word shows that no key signed a counter twice
 
 	values []assessedValue // the oldest assessment of each pair of outcome and use
 }
@@ -68,12 +78,20 @@ type assessedValue struct {
 
 // Add adds the assessment of a value. subject names the value, and is empty if there is no other.
 func (r *Result) Add(subject string, a *receipt.Assessment) {
+	r.NoteCaveats(a)
 	i := slices.IndexFunc(r.values, func(v assessedValue) bool { return v.Outcome == a.Outcome && v.Use == a.Use })
 	switch {
 	case i < 0:
 		r.values = append(r.values, assessedValue{*a, subject})
 	case isEarlier(a.AsOf, r.values[i].AsOf):
 		r.values[i] = assessedValue{*a, subject}
+	}
+}
+
+// NoteCaveats adds only the caveats of an assessment, for a command that judges the outcome itself.
+func (r *Result) NoteCaveats(a *receipt.Assessment) {
+	if slices.Contains(a.Caveats, receipt.CaveatEquivocationsUnproven) {
+		r.equivocationsUnproven = true
 	}
 }
 
@@ -115,10 +133,21 @@ func (r *Result) exitCode(strict bool) (code int, why string) {
 		return code, why
 	case r.Incomplete != "":
 		return ExitUndecidable, r.Incomplete
+	case r.equivocationsUnproven && strict:
+		return ExitUndecidable, whyUnproven
 	case r.NotRecomputed != "" && strict:
 		return ExitUndecidable, r.NotRecomputed
 	}
 	return ExitOK, ""
+}
+
+// claim returns what exit code 0 means for r, which must have a value.
+func (r *Result) claim() string {
+	text := "usable as of " + r.values[0].AsOf // all other pairs of outcome and use have another code
+	if r.Offline {
+		return text + offlineProviso
+	}
+	return text
 }
 
 func (v *assessedValue) explain(why string) string {
@@ -140,7 +169,7 @@ func (a *App) Judge(r *Result, usual int) error {
 		return Exit(usual)
 	case code == ExitOK:
 		if a.Strict && usual == ExitOK && len(r.values) > 0 {
-			a.Say("usable as of %s", r.values[0].AsOf) // all other pairs of outcome and use have another code
+			a.Say("%s", r.claim())
 		}
 		return Exit(usual)
 	case !a.Strict:

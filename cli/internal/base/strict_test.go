@@ -18,6 +18,8 @@ func TestJudge(t *testing.T) {
 	unknown := assessed(receipt.OutcomeUnknown, receipt.CertifiedValue)
 	contested := assessed(receipt.OutcomeContested, receipt.NoValue)
 	recalculated := assessed(receipt.OutcomeCorrected, receipt.RecalculatedValue)
+	unproven := assessed(receipt.OutcomeUnchallenged, receipt.CertifiedValue)
+	unproven.Caveats = []receipt.Caveat{receipt.CaveatEquivocationsUnproven}
 	type values = []*receipt.Assessment
 	for name, test := range map[string]struct {
 		values                      values
@@ -37,6 +39,8 @@ func TestJudge(t *testing.T) {
 		"no beats incomplete":   {values{contested}, Result{Incomplete: "gap"}, 2, 1, 1},
 		"unusable":              {values{usable}, Result{Unusable: "stale"}, 0, 1, 1},
 		"not recomputed":        {values{usable}, Result{NotRecomputed: "no module"}, 0, 0, 2},
+		"unproven":              {values{usable, unproven, usable}, Result{}, 0, 0, 2},
+		"no beats unproven":     {values{unproven, contested}, Result{}, 0, 1, 1},
 		"undecided stays":       {values{usable}, Result{}, 2, 2, 2},
 		"refuted stays":         {values{unknown}, Result{}, 1, 1, 1},
 		"failed stays":          {values{contested}, Result{}, 3, 3, 3},

@@ -244,6 +244,11 @@ func (r *measurementsRun) writeRows(ctx context.Context, a *base.App, replica *r
 	}
 	a.SayStale(r.out, stale)
 	r.result.NoteFile(r.out, r.unusable, stale)
+	if a.Strict && len(r.usable) > 0 {
+		if err := r.result.NoteEquivocations(ctx, replica.View); err != nil {
+			return err
+		}
+	}
 	if !r.follow {
 		return reader.Conclude(ctx, totals)
 	}

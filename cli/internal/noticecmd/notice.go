@@ -292,6 +292,9 @@ func writeNotices(ctx context.Context, a *base.App, w *noticeWriter, list []list
 		if row.err != nil && base.Unreached(row.err) {
 			unreachedErr = row.err
 		}
+		if row.Status == statusReady || row.Status == statusReissued {
+			result.NoteCaveats(row.Assessment)
+		}
 		if row.notRecomputed != "" {
 			result.NotRecomputed = fmt.Sprintf("%s: %s", l, row.notRecomputed)
 		}

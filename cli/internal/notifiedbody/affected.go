@@ -149,6 +149,11 @@ func runAffected(ctx context.Context, a *base.App, r *affectedRun) error {
 		if err != nil {
 			return err
 		}
+		if a.Strict && r.out != "" {
+			if err := r.result.NoteEquivocations(ctx, v); err != nil {
+				return err
+			}
+		}
 		total, err = listAffected(ctx, a, r, scope, v)
 		return err
 	})

@@ -80,7 +80,9 @@ func verifyBill(ctx context.Context, a *base.App, file receiptcheck.File, o rece
 	case bill.Outcome == billfile.Complete && !lacksDays:
 		code = base.ExitOK
 	}
-	return a.Judge(resultOfBill(bill), code)
+	result := resultOfBill(bill)
+	result.Offline = !r.today.ask
+	return a.Judge(result, code)
 }
 
 // resultOfBill returns what decides whether the amounts of a bill file may be used.

@@ -388,7 +388,9 @@ func (x *examination) exit(ctx context.Context, a *base.App) error {
 		return base.Undecided(ctx, fmt.Errorf("the receipt is verified, but its status today is unknown: %w",
 			x.todayErr))
 	}
-	return a.Judge(resultOf(x.checked), base.ExitOf(x.Verdict))
+	result := resultOf(x.checked)
+	result.Offline = !x.run.today.ask
+	return a.Judge(result, base.ExitOf(x.Verdict))
 }
 
 // resultOf returns what decides whether the value of a receipt or a bundle may be used.
