@@ -34,6 +34,7 @@ type shownMeter struct {
 	Doubts          []doubtedPeriod `json:"doubts"`
 
 	Equivocations *drafting.Equivocations `json:"equivocations"`
+	LostDoubts    []drafting.LostDoubt    `json:"lost_doubts"`
 }
 
 // NewMeterShow returns the command "lacre meter show".
@@ -45,9 +46,9 @@ func NewMeterShow(a *base.App) *cobra.Command {
 		Use:   "show METER",
 		Short: "Show a meter's status, site, certificate and module",
 		Long: `Shows a meter as the certified ledger has it for a measurement captured now, or
-at --at, the periods that are in doubt, and whether its key has signed a counter
-twice. "lacre meter history" has the module's parameters and every statement
-about the meter.
+at --at, the periods that are in doubt, any doubt that new parameters may have
+lost, and whether its key has signed a counter twice. "lacre meter history" has
+the module's parameters and every statement about the meter.
 
 The exit code is 0 for any registered meter, whatever its status. It is 2 if every
 replica had lost contact with the others by that time; see --stale.`,
@@ -70,7 +71,12 @@ replica had lost contact with the others by that time; see --stale.`,
 			}
 			s := shown.summary()
 			addTrust(a, &s, &t, life.Snapshot)
-			s.Next = slices.Concat(nextOn(&t, "lacre meter history "+life.ID),
+			for _, lost := range shown.LostDoubts {
+				for _, command := range lost.Commands {
+					s.Next = append(s.Next, command+t.NetworkFlag())
+				}
+			}
+			s.Next = slices.Concat(s.Next, nextOn(&t, "lacre meter history "+life.ID),
 				nextOn(&t, "lacre meter measurements "+life.ID))
 			return printShown(a, shown, s)
 		},
@@ -115,6 +121,9 @@ func describeMeter(life *drafting.MeterLife, atUnixNano int64) (*shownMeter, err
 	if shown.ResponsibleBody, err = drafting.Responsible(life.Snapshot, record.SubjectMeter(life.ID)); err != nil {
 		return nil, err
 	}
+	if shown.LostDoubts, err = life.LostDoubts(); err != nil {
+		return nil, err
+	}
 	subjects := []string{record.SubjectAlgorithm(parameters.Algorithm)}
 	for _, stated := range meter.Statements {
 		about, isDoubt := strings.CutPrefix(stated.Subject, record.SubjectDoubt(""))
@@ -149,8 +158,21 @@ func (m *shownMeter) summary() base.Summary {
 			"the table are shown as corrected.")
 	}
 	addEquivocations(&s, m.Equivocations)
+	addLostDoubts(&s, m.LostDoubts)
 	addDoubts(&s, m.Doubts)
 	return s
+}
+
+// addLostDoubts states which doubts new parameters ended although they had to carry them.
+func addLostDoubts(s *base.Summary, all []drafting.LostDoubt) {
+	for _, lost := range all {
+		s.Problems = append(s.Problems, "A doubt may have been lost: "+lost.Text+
+			". The body that raised it should restore or lift it.")
+	}
+	if len(all) > 0 && s.Tone == screen.Good {
+		s.Tone = screen.Caution
+		s.Verdict += ", but a doubt may have been lost"
+	}
 }
 
 // addEquivocations states what follows from the proofs that a meter's key signed a counter twice.

@@ -127,6 +127,10 @@ func (*Office) showMeter(r *request) error {
 	if err != nil {
 		return err
 	}
+	lost, err := l.LostDoubts()
+	if err != nil {
+		return err
+	}
 	var kinds []string // a term for each statement
 	for _, st := range l.Stated() {
 		m, err := statement.Decode(st.Envelope)
@@ -154,7 +158,7 @@ func (*Office) showMeter(r *request) error {
 	return r.render("meter", r.say("meter.title", l.ID), map[string]any{"Meter": shown, "Now": parameters,
 		"Kinds": kinds, "Doubted": listed[l.ID].GetDoubted(), "Tasks": meterTasks, "Renewed": renewed[l.ID],
 		"Module": moduleName(l.Snapshot, parameters.Algorithm.String()), "KeyNames": r.office.KeyNames,
-		"Responsible": responsible, "Equivocations": equivocations})
+		"Responsible": responsible, "Equivocations": equivocations, "LostDoubts": lost})
 }
 
 func (*Office) showApprovals(r *request) error {
