@@ -242,6 +242,8 @@ func (b Batch) firstCall() (envelopes [][]byte, err error) {
 
 // isDoubtAbout reports whether e is a doubt about the given parameters.
 func isDoubtAbout(e, parameters *envelope.Envelope) bool {
+	// Ignores governance, modules, canaries, retention, oversight, MeterRegistration, MeterStatus, MeterKeyRollover,
+	// MeterReverification, NationalTable, Correction: no doubt must be in the same call as they are.
 	if e.PayloadType != record.TypeDoubt || parameters.PayloadType != record.TypeMeterParameters {
 		return false
 	}

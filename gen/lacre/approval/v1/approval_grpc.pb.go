@@ -37,13 +37,15 @@ const (
 type ApprovalServiceClient interface {
 	// SubmitStatement checks a signed statement and submits it to the ledger. Resubmitting a statement returns its
 	// existing index. Refusals: MALFORMED, NOT_CANONICAL, OVERLOADED, NOT_LEADER, NOT_CERTIFIED, and any refusal from
-	// the ledger, such as OUT_OF_SEQUENCE or NOT_AUTHORISED.
+	// the ledger, such as OUT_OF_SEQUENCE or NOT_AUTHORISED. Parameters get ENDS_DOUBT if they would end a doubt although
+	// they were drafted before it or change nothing on which a value depends, and NOT_READY if the service cannot check
+	// that now.
 	SubmitStatement(ctx context.Context, in *SubmitStatementRequest, opts ...grpc.CallOption) (*SubmitStatementResponse, error)
 	// SubmitStatements submits up to 1,000 signed statements into one block, and returns an outcome for each. Repeating
 	// a call is safe. The statements must have different subjects, and a configuration must be submitted alone. If the
 	// service or the replicas predate this call, the status is UNIMPLEMENTED: use SubmitStatement. Refusals: MALFORMED,
 	// TOO_LARGE, OVERLOADED, NOT_LEADER, NOT_CERTIFIED. The refusal of an individual statement is reported in its
-	// outcome.
+	// outcome. For ENDS_DOUBT, the doubts of a call count as recorded before its parameters.
 	SubmitStatements(ctx context.Context, in *SubmitStatementsRequest, opts ...grpc.CallOption) (*SubmitStatementsResponse, error)
 	// GetSubject returns the sequence number and predecessor for the next statement on a subject (rule S4).
 	GetSubject(ctx context.Context, in *GetSubjectRequest, opts ...grpc.CallOption) (*GetSubjectResponse, error)
@@ -121,13 +123,15 @@ func (c *approvalServiceClient) ListMeters(ctx context.Context, in *ListMetersRe
 type ApprovalServiceServer interface {
 	// SubmitStatement checks a signed statement and submits it to the ledger. Resubmitting a statement returns its
 	// existing index. Refusals: MALFORMED, NOT_CANONICAL, OVERLOADED, NOT_LEADER, NOT_CERTIFIED, and any refusal from
-	// the ledger, such as OUT_OF_SEQUENCE or NOT_AUTHORISED.
+	// the ledger, such as OUT_OF_SEQUENCE or NOT_AUTHORISED. Parameters get ENDS_DOUBT if they would end a doubt although
+	// they were drafted before it or change nothing on which a value depends, and NOT_READY if the service cannot check
+	// that now.
 	SubmitStatement(context.Context, *SubmitStatementRequest) (*SubmitStatementResponse, error)
 	// SubmitStatements submits up to 1,000 signed statements into one block, and returns an outcome for each. Repeating
 	// a call is safe. The statements must have different subjects, and a configuration must be submitted alone. If the
 	// service or the replicas predate this call, the status is UNIMPLEMENTED: use SubmitStatement. Refusals: MALFORMED,
 	// TOO_LARGE, OVERLOADED, NOT_LEADER, NOT_CERTIFIED. The refusal of an individual statement is reported in its
-	// outcome.
+	// outcome. For ENDS_DOUBT, the doubts of a call count as recorded before its parameters.
 	SubmitStatements(context.Context, *SubmitStatementsRequest) (*SubmitStatementsResponse, error)
 	// GetSubject returns the sequence number and predecessor for the next statement on a subject (rule S4).
 	GetSubject(context.Context, *GetSubjectRequest) (*GetSubjectResponse, error)

@@ -261,6 +261,8 @@ func meterKeys(payloadType string, payload []byte) []state.KeyRange {
 	if m == nil || record.Decode(payload, record.MaxBytes, m) != nil {
 		return nil
 	}
+	// Default for governance, modules, meters, canaries, retention, Surveillance, NationalTable, Correction:
+	// state.MeterDraftRanges finds their meter, if they have one.
 	if d, ok := m.(*recordv1.Doubt); ok {
 		return []state.KeyRange{state.OneKey(state.DoubtKey(d.GetAbout()))}
 	}
