@@ -144,6 +144,11 @@ func (t *Timeline) repaired(v *Version) bool {
 	if err != nil || doubted == nil {
 		return false
 	}
+	// A correction may have given v the doubted values. The doubt then reaches v only if that correction
+	// names the doubted statement.
+	if v.Values.GivesSameValues(doubted) && v.Values.Statement != previous.Statement {
+		return false
+	}
 	changed, err := receipt.RightParameters(v.Statement, t.Chain, known)
 	return err == nil && changed != nil && !changed.GivesSameValues(doubted)
 }

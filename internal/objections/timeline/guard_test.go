@@ -414,3 +414,13 @@ func TestARepairStaysARepairAfterACorrection(t *testing.T) {
 		t.Errorf("%d losses after a new doubt, want 1", len(losses))
 	}
 }
+
+func TestACorrectionThatBringsBackTheDoubtedValuesLosesTheDoubt(t *testing.T) {
+	w := newWorld(t, state.RecordVersion)
+	w.record(w.doubt(w.registration, other, always))
+	repair := w.submit(w.parameters(rightSpacing))
+	w.record(w.correction(repair, w.submit(w.parameters(wrongSpacing))))
+	if losses := w.timeline().Losses(); len(losses) != 1 || losses[0].To.Number != 2 {
+		t.Errorf("%d losses, want one at statement 2", len(losses))
+	}
+}
