@@ -84,8 +84,8 @@ type emptyTrial struct {
 }
 
 var (
-	namesAValue = regexp.MustCompile(`^If empty, (?:the default is certified: |it stays )(.*?)\.(?: The default is .*)?$|` +
-		`^If empty, (.*) is certified, and you are asked to confirm it\.$`)
+	namesAValue = regexp.MustCompile(`^If empty, (?:the default is certified: |it stays )(.*?)\.` +
+		`(?: The default is .*)?$|^If empty, (.*) is certified, and you are asked to confirm it\.$`)
 	namesNone = regexp.MustCompile(`^If empty, (it is not certified|it stays unset|no \w+ is recorded)\.$|` +
 		`^If both coordinates are empty, no position is certified`)
 )
@@ -196,9 +196,9 @@ func TestEmptyFieldsMeanWhatTheFormSays(t *testing.T) {
 	testtier.Integration(t)
 	e, n := startEmpty(t)
 	c := &emptyTrial{examiner: e, modules: make(map[string]schema.Definition)}
-	e.MeterKeys = func(string) (_ crypto.PublicKey, _ identity.SPKI, err error) {
-		c.made, _, err = ed25519.GenerateKey(nil)
-		return c.made, identity.SPKI(c.made), err
+	e.MeterKeys = func(string) (crypto.PublicKey, identity.SPKI, error) {
+		c.made, _ = testrand.Ed25519(t).Public().(ed25519.PublicKey)
+		return c.made, identity.SPKI(c.made), nil
 	}
 	approve := func(d schema.Definition) string {
 		module := e.approveSchema(n, d)

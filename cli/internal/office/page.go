@@ -74,7 +74,7 @@ func languagesIn(zone *time.Location) (all []*language) {
 		l.templates = template.Must(template.New("").Funcs(template.FuncMap{
 			"say": l.say, "translated": func(term string) string { return l.words["term."+term] },
 			"translate": l.translate, "value": l.value, "decimal": l.decimal, "plural": l.plural,
-			"zone":   l.zoneName,
+			"zone": l.zoneName, "parameter": l.parameter,
 			"moment": l.moment, "count": l.count, "tone": func(term string) string { return cmp.Or(tones[term], "doubt") },
 		}).ParseFS(assets, "assets/*/*.html"))
 		all = append(all, l)

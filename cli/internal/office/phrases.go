@@ -126,15 +126,12 @@ func (l *language) decimal(text string) string {
 // value formats the value of a statement's field. Text that a person wrote is never changed. The libraries put such
 // text in quotation marks, except in the fields that are named here.
 func (l *language) value(name, text string) message {
-	isSpeedLimit := name == "min_speed" || name == "max_speed"
 	switch {
 	case strings.HasPrefix(text, `"`), strings.HasPrefix(name, "the meter's "), name == "manufacturer",
 		name == "notified body", name == "module", name == "algorithm", name == "successor":
 		return message{Text: text}
-	case isSpeedLimit && strings.HasSuffix(text, "m/s"):
-		return message{Text: l.inKmh(text) + " (" + l.decimal(text) + ")"}
 	case quantity.MatchString(text):
-		return message{Text: l.decimal(text)}
+		return message{Text: l.parameter(name, text)}
 	}
 	m := l.translate(text)
 	m.English = m.English && word.MatchString(text)

@@ -143,11 +143,17 @@ type reviewRow struct {
 // spell returns the phrases of a summary in the language.
 func (l *language) spell(phrases []drafting.Phrase) (texts []string) {
 	for _, p := range phrases {
+		var name string // a phrase names a parameter before its values
 		texts = append(texts, p.In(l.tag, func(v any) string {
 			if n, ok := v.(int); ok {
 				return l.count(n)
 			}
-			return l.value("", fmt.Sprint(v)).Text
+			text := fmt.Sprint(v)
+			if quantity.MatchString(text) {
+				return l.parameter(name, text)
+			}
+			name = text
+			return l.value("", text).Text
 		}))
 	}
 	return texts

@@ -50,6 +50,15 @@ func (l *language) inKmh(text string) string {
 	return l.decimal(text)
 }
 
+// parameter is like decimal for the value of a named parameter. It gives a speed meter's limits in km/h too.
+func (l *language) parameter(name, text string) string {
+	isLimit := name == "min_speed" || name == "max_speed"
+	if speed, ok := kmh.Convert(text); ok && isLimit {
+		return l.decimal(speed) + " (" + l.decimal(text) + ")"
+	}
+	return l.decimal(text)
+}
+
 func (l *language) hertz(millihertz int64) string {
 	return l.decimal(approval.ShortDecimal(millihertz, -3) + " Hz")
 }

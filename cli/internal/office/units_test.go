@@ -83,6 +83,14 @@ func TestASpeedIsRoundedOnlyInSight(t *testing.T) {
 	}
 }
 
+func TestPagesShowSpeedLimitsInKmh(t *testing.T) {
+	e := start(t, t.TempDir())
+	e.do(recorded, e.registration("limited").path, "action=sign", "key=0")
+	e.do("299.9988 km/h (83.333 m/s)", "meter/limited")
+	e.do("goes from 299.9988 km/h (83.333 m/s) to 180 km/h (50 m/s)", "form/parameters", "meter=limited",
+		maxSpeedField+"=180 km/h")
+}
+
 func TestTheFoldedSectionOpensWhenItMatters(t *testing.T) {
 	const folded, open = `id="section-rare" class="section">`, `id="section-rare" class="section" open>`
 	e := start(t, t.TempDir())

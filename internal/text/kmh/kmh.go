@@ -30,8 +30,8 @@ func (e *InexactError) Error() string {
 		e.Field.Name, e.Text, e.Field.Value(1).Quantity(), e.Nearest, e.Other)
 }
 
-// Parse is like [approval.Field.Parse], but also accepts km/h if f is in metres per second, with any prefix. It returns
-// an *InexactError if the speed falls between two steps.
+// Parse is like [approval.Field.Parse], but also accepts km/h if f is in metres per second, with any prefix. It
+// returns an *InexactError if the speed falls between two steps.
 func Parse(f approval.Field, text string) (int64, error) {
 	step, isSpeed := count(f.Value(1).Quantity())
 	lower := strings.ToLower(strings.TrimSpace(text))
