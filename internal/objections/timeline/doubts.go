@@ -68,18 +68,11 @@ func (t *Timeline) OnlyCarried(v *Version) bool {
 // version, or the two agree in every field on which a value depends.
 func (t *Timeline) Copies(v *Version) bool {
 	previous := t.Previous(v)
-	return previous != nil && (v.Setting == previous.Setting || v.Values.GivesSameValues(previous.Values))
+	return previous != nil && v.copies(previous)
 }
 
-// CopiesOf returns the unbroken run of later versions that copy v.
-func (t *Timeline) CopiesOf(v *Version) (copies []*Version) {
-	if v.Carrier {
-		return nil
-	}
-	for next := t.Next(v); next != nil && t.Copies(next); next = t.Next(next) {
-		copies = append(copies, next)
-	}
-	return copies
+func (v *Version) copies(previous *Version) bool {
+	return v.Setting == previous.Setting || v.Values.GivesSameValues(previous.Values)
 }
 
 // A Handover describes what becomes of the doubts about a version when the next version begins.
@@ -94,19 +87,17 @@ type Handover struct {
 	Required Spans
 	// Ended are the Spans that are not in doubt about To, and Lost are the Required ones among them.
 	Ended, Lost Spans
-	// Copy reports that To has the values of From, or only holds the past values of a correction.
+	// Copy reports that To has the doubted values of From, or only holds the past values of a correction.
 	Copy bool
 }
 
 // HandoverTo returns the handover from the version before v. It is empty for the registration.
 func (t *Timeline) HandoverTo(v *Version) Handover {
-	h := Handover{From: t.Previous(v), To: v, Copy: v.Carrier || t.Copies(v)}
+	h := Handover{From: t.Previous(v), To: v}
 	if h.From == nil {
 		return h
 	}
-	if h.Copy && t.repaired(v) {
-		h.Copy = false
-	}
+	h.Copy = t.keepsDoubted(h.From, v)
 	for _, source := range t.sourcesOf(h.From) {
 		doubt := t.DoubtAbout(source)
 		spans := Spans(doubt.GetSpans()).Since(v.From)
@@ -128,12 +119,14 @@ func (t *Timeline) HandoverTo(v *Version) Handover {
 	return h
 }
 
-// repaired reports whether v changed the values that were in doubt, and agrees with the version before it only because
-// of a later correction.
-func (t *Timeline) repaired(v *Version) bool {
-	previous := t.Previous(v)
+// keepsDoubted is like Copies, but ignores the corrections of the previous version that came after both v and the
+// doubts. A repair does not become a copy when the previous version is corrected to its values, and a copy stays one.
+func (t *Timeline) keepsDoubted(previous, v *Version) bool {
 	if v.Carrier || v.Setting == previous.Setting {
-		return false
+		return true
+	}
+	if v.Values.Statement == previous.Statement {
+		return false // a correction names the doubted statement, so the doubt applies already
 	}
 	decided := t.Chain[v.Number-1].Index
 	for _, source := range t.sourcesOf(previous) {
@@ -141,16 +134,10 @@ func (t *Timeline) repaired(v *Version) bool {
 	}
 	known := slices.DeleteFunc(slices.Clone(t.Corrections), func(st receipt.Stated) bool { return st.Index > decided })
 	doubted, err := receipt.RightParameters(previous.Statement, t.Chain, known)
-	if err != nil || doubted == nil {
-		return false
+	if err != nil || doubted == nil { // the version that a correction named was cancelled
+		return v.copies(previous)
 	}
-	// A correction may have given v the doubted values. The doubt then reaches v only if that correction
-	// names the doubted statement.
-	if v.Values.GivesSameValues(doubted) && v.Values.Statement != previous.Statement {
-		return false
-	}
-	changed, err := receipt.RightParameters(v.Statement, t.Chain, known)
-	return err == nil && changed != nil && !changed.GivesSameValues(doubted)
+	return v.Values.GivesSameValues(doubted)
 }
 
 // sourcesOf returns the versions whose doubts a copy of v takes over: v, and the earlier version whose values a
@@ -225,7 +212,7 @@ func (h Handover) Loss() string {
 // copies, and is lifted together with theirs.
 func (h Handover) Commands(meter string) (commands []string) {
 	doubted := h.To
-	if h.Copy {
+	if h.To.copies(h.From) {
 		doubted = h.From
 	}
 	for _, s := range h.Lost {

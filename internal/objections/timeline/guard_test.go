@@ -415,6 +415,18 @@ func TestARepairStaysARepairAfterACorrection(t *testing.T) {
 	}
 }
 
+// A correction of only the doubted version leaves its wrong values in the copy.
+func TestACopyStaysACopyAfterACorrection(t *testing.T) {
+	w := newWorld(t, state.RecordVersion)
+	w.record(w.doubt(w.registration, other, always))
+	w.record(w.parameters(wrongSpacing))
+	w.record(w.correction(w.registration, w.submit(w.parameters(rightSpacing))))
+	losses := w.timeline().Losses()
+	if len(losses) != 1 || !strings.Contains(losses[0].Commands("a")[0], "--statement 2 ") {
+		t.Errorf("%d losses, want one that a doubt about statement 2 repairs", len(losses))
+	}
+}
+
 func TestACorrectionThatBringsBackTheDoubtedValuesLosesTheDoubt(t *testing.T) {
 	w := newWorld(t, state.RecordVersion)
 	w.record(w.doubt(w.registration, other, always))
