@@ -12,8 +12,9 @@ import (
 // These are the columns of "lacre meter list --csv", in the form that spell() accepts. No statement sets the columns
 // in listedOnly, so a table that has one of them must be such a listing.
 var (
-	listedOnly = []string{"standing", "module-standing", "last-measurement", "newest-counter", "doubted", "corrected"}
-	listed     = slices.Concat(listedOnly, []string{"certificate", "from", "until", "seal", "site", "lane", "model",
+	listedOnly = []string{"standing", "module-standing", "last-measurement", "newest-counter", "doubted", "corrected",
+		"parameters-version"}
+	listed = slices.Concat(listedOnly, []string{"certificate", "from", "until", "seal", "site", "lane", "model",
 		"type-approval", "module", "algorithm", "parameters"})
 )
 

@@ -439,6 +439,14 @@ func TestMergeOfAList(t *testing.T) {
 			_, err = submit(r, "lane", "3", r.in(0))
 			r.want(err)
 		},
+		"an idle meter": func(r race) {
+			measured := r.in(-1)
+			r.record(r.change(0, lane(2)))
+			_, err := submit(r, "lane;parameters_version", "3;1", measured)
+			r.want(err, "lane: 3 would undo the change from 1 to 2")
+			_, err = submit(r, "lane;parameters_version", "3;2", measured)
+			r.want(err)
+		},
 		"a scheduled change": func(r race) {
 			r.record(r.change(5, lane(2)))
 			_, err := submit(r, "lane", "3", r.in(0))

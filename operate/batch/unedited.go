@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -93,6 +94,9 @@ func (d *Drafting) refuseConflicts(l *line, m *recordv1.MeterParameters, meter *
 		}
 		exported = append(exported, earlier...)
 	}
+
+	version, _ := strconv.ParseUint(l.text("parameters-version"), 10, 32) // without it, the export may show any.
+	exported = slices.DeleteFunc(exported, func(p *claim.Parameters) bool { return uint64(p.Version) < version })
 
 	// With base among the ancestors, no cell that keepUnedited has left is taken for unedited and dropped.
 	for _, c := range mergeInto(m, append(exported, base), base, d.Modules).conflicts {

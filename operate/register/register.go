@@ -48,6 +48,8 @@ type Meter struct {
 	// Corrected reports that a correction has declared the parameters of that time wrong. Site, Lane, Seal and
 	// Parameters then have the right values.
 	Corrected bool `json:"corrected"`
+	// ParametersVersion is the version of the parameters in force. It shows which changes an edited list has seen.
+	ParametersVersion uint32 `json:"parameters_version"`
 }
 
 // Unapproved replaces "in service" in Text and for a Filter if the approval of a meter's module is not in force.
@@ -180,6 +182,7 @@ func row(m *ledgerv1.ListedMeter) Meter {
 		Module: m.GetModule(), Algorithm: hex.EncodeToString(m.GetAlgorithm()), ModuleStanding: m.GetModuleStanding(),
 		LastMeasurement: moment(m.GetNewestCapturedAtUnixNano()), NewestCounter: m.GetNewestCounter(),
 		Parameters: parameters, Doubted: m.GetDoubted(), Corrected: m.GetCorrected() != nil,
+		ParametersVersion: m.GetParametersVersion(),
 	}
 }
 
@@ -234,7 +237,7 @@ func (r *Register) CSV() string {
 func heading() []string {
 	return []string{"meter", "standing", "certificate", "verified_from", "verified_until", "seal", "site", "lane",
 		"model", "type_approval", "module", "algorithm", "module_standing", "last_measurement", "newest_counter",
-		"parameters", "doubted", "corrected"}
+		"parameters", "doubted", "corrected", "parameters_version"}
 }
 
 // cells returns the meter's row of a spreadsheet. No cell begins like a formula.
@@ -242,7 +245,7 @@ func (m *Meter) cells() []string {
 	cells := []string{m.Meter, m.Standing, m.Certificate, m.VerifiedFrom, m.VerifiedUntil, m.Seal, m.Site,
 		strconv.FormatUint(uint64(m.Lane), 10), m.Model, m.TypeApproval, m.Module, m.Algorithm, m.ModuleStanding,
 		m.LastMeasurement, strconv.FormatUint(m.NewestCounter, 10), strings.Join(m.Parameters, "; "),
-		strconv.FormatBool(m.Doubted), strconv.FormatBool(m.Corrected)}
+		strconv.FormatBool(m.Doubted), strconv.FormatBool(m.Corrected), strconv.FormatUint(uint64(m.ParametersVersion), 10)}
 	for i, cell := range cells {
 		cells[i] = table.Guard(cell)
 	}
