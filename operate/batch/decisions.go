@@ -61,6 +61,7 @@ func (a *Again) checkMeterStatus(m *recordv1.MeterStatus, h *recordv1.StatementH
 		if suspendedFrom(meter.GetSuspensions(), m.GetEffectiveAtUnixNano()) {
 			return errDecided
 		}
+		a.postponeSuspension(m, meter.GetSuspensions())
 		return nil
 	case recordv1.MeterAction_METER_ACTION_RESUME:
 		d = decision{"suspension", resumedText(m.GetEffectiveAtUnixNano()), meterSuspension}
@@ -81,6 +82,19 @@ func (a *Again) checkMeterStatus(m *recordv1.MeterStatus, h *recordv1.StatementH
 		return err
 	}
 	return d.check(l)
+}
+
+// postponeSuspension moves a suspension to the end of an earlier one, because the ledger refuses an overlap. It keeps a
+// time that the user gave for the redraft.
+func (a *Again) postponeSuspension(m *recordv1.MeterStatus, earlier []*statev1.Span) {
+	if a.AtUnixNano != 0 || len(earlier) == 0 {
+		return
+	}
+	if resumed := earlier[len(earlier)-1].GetUntilUnixNano(); resumed > m.GetEffectiveAtUnixNano() {
+		m.EffectiveAtUnixNano = resumed
+		a.remark("%s: the suspension begins on %s, when an earlier one ends", record.SubjectMeter(m.GetMeterId()),
+			notation.Second(resumed))
+	}
 }
 
 // onlyParametersSince reports whether a meter has had nothing but new parameters from the statement with a sequence

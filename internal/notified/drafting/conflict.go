@@ -2,6 +2,7 @@ package drafting
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -21,6 +22,7 @@ import (
 // This file finds statements that the ledger accepts, but that undo the work of another examiner:
 //
 //   - A version loses a doubt about the version before it, or carries one that was lifted.
+//   - A correction leaves a version with the doubted values of the version before it.
 //   - New parameters copy a version that was cancelled, or corrected to an earlier one, while they were a draft.
 //
 // Source: docs/adr/0057-how-old-parameters-are-corrected.md, docs/adr/0073-a-copied-field-keeps-its-doubts.md.
@@ -66,7 +68,11 @@ func conflictsOn(id string, recorded []receipt.Stated, own []proto.Message, pend
 		return nil, err
 	}
 	copies, err := o.copies()
-	return slices.Concat(o.escapes(), o.incompleteDoubts(), copies), err
+	if err != nil {
+		return nil, err
+	}
+	restorations, err := o.restorations()
+	return slices.Concat(o.escapes(), o.incompleteDoubts(), copies, restorations), err
 }
 
 var errNotNext = errors.New("another statement was recorded first")
@@ -118,15 +124,27 @@ func (o *overlay) ownDoubtAbout(v *timeline.Version) bool {
 	return doubt.Envelope != nil && o.own[doubt.Envelope.Digest()]
 }
 
+// handoverTo is like HandoverTo, but also counts the periods of a doubt as lost if v only carries an earlier doubt
+// about them. That one has another reason, and perhaps another body can lift it.
+func (o *overlay) handoverTo(v *timeline.Version) timeline.Handover {
+	h := o.HandoverTo(v)
+	if len(h.Spans) > 0 && o.DoubtAbout(v).Index < o.Chain[v.Number-1].Index {
+		h.Lost = h.Lost.Join(o.UnseenBy(v, h.From).Since(v.From))
+	}
+	return h
+}
+
 // escapes finds the versions in the file that lose a doubt, or that carry one which has been lifted.
 func (o *overlay) escapes() (found []conflict) {
 	for _, v := range o.Versions {
 		if !o.own[v.Statement] || v.Carrier {
 			continue
 		}
-		h := o.HandoverTo(v)
+		h := o.handoverTo(v)
 		carried := timeline.Spans(o.DoubtAbout(v).GetSpans()).Since(v.From)
-		lifted := o.ownDoubtAbout(v) && len(carried.Without(h.Spans)) > 0
+		_, source := timeline.RoleOf(o.DoubtAbout(v).GetReason())
+		cancelled := source > h.From.Number // its doubt was never lifted, and v still has its values
+		lifted := o.ownDoubtAbout(v) && !cancelled && len(carried.Without(h.Spans)) > 0
 		switch {
 		case len(h.Lost) == 0 && !lifted:
 		case o.pending[v.Statement]:
@@ -184,8 +202,8 @@ func (o *overlay) hasDoubtAbout(v *timeline.Version) bool {
 // missedByDoubt returns the first version that loses a period which the newest doubt about v adds, or nil.
 func (o *overlay) missedByDoubt(v *timeline.Version) *omission {
 	for next := o.Next(v); next != nil && !o.hasDoubtAbout(next); next = o.Next(next) {
-		h := o.HandoverTo(next)
-		older := h.Lost.Without(o.AddedBy(v))
+		h := o.handoverTo(next)
+		older := h.Lost.Without(o.AddedBy(v)).Without(o.UnseenBy(next, v))
 		if h.Lost = h.Lost.Without(older); len(h.Lost) > 0 {
 			return o.notDoubted(h)
 		}
@@ -208,6 +226,69 @@ func (o *overlay) missedByEnd(v *timeline.Version) *omission {
 		}
 	}
 	return nil
+}
+
+// restorations finds a version that had changed doubted values, but has them after the file's corrections.
+func (o *overlay) restorations() ([]conflict, error) {
+	first := slices.IndexFunc(o.Corrections, func(st receipt.Stated) bool { return o.own[st.Envelope.Digest()] })
+	if first < 0 {
+		return nil, nil
+	}
+	correction := o.Corrections[first]
+	pending := o.pending[correction.Envelope.Digest()]
+	losses := o.undoubtedCopies(pending)
+	if len(losses) == 0 {
+		return nil, nil
+	}
+	earlier := slices.DeleteFunc(slices.Concat(o.Chain, o.Corrections), func(st receipt.Stated) bool {
+		return st.Index >= correction.Index
+	})
+	slices.SortFunc(earlier, func(a, b receipt.Stated) int { return cmp.Compare(a.Index, b.Index) })
+	before, err := timeline.New(earlier)
+	if err != nil {
+		return nil, err
+	}
+	wasChange := func(v *timeline.Version) bool {
+		old := before.Numbered(v.Number)
+		return old != nil && !before.Copies(old)
+	}
+
+	for _, h := range losses {
+		if !wasChange(h.To) || !o.Copies(h.To) {
+			continue
+		}
+		missed := &omission{cause: fmt.Errorf("this correction leaves statement %d of meter %s with the values of "+
+			"statement %d, which are in doubt (%q)", h.To.Number, o.id, h.From.Number, h.Reason())}
+		for v := h.To; v != nil && o.Copies(v); v = o.Next(v) {
+			if wasChange(v) {
+				missed.commands = append(missed.commands, timeline.DoubtCommands(o.id, v, h.Lost.Since(v.From))...)
+			}
+		}
+		if !pending {
+			return []conflict{missed.recorded()}, nil
+		}
+		advice := `first record "` + strings.Join(missed.commands, `", then "`) + `", and draft the correction again`
+		return []conflict{refused(missed.cause, advice)}, nil
+	}
+	return nil, nil
+}
+
+// undoubtedCopies returns the handovers to the copies that have lost a doubt. With lifted, it includes the periods that
+// were lifted from a copy, which may have had other values then.
+func (o *overlay) undoubtedCopies(lifted bool) (losses []timeline.Handover) {
+	for _, v := range o.Versions {
+		h := o.HandoverTo(v)
+		if !h.Copy || v.Carrier {
+			continue
+		}
+		if lifted {
+			h.Lost = h.Spans.Without(o.DoubtAbout(v).GetSpans())
+		}
+		if len(h.Lost) > 0 {
+			losses = append(losses, h)
+		}
+	}
+	return losses
 }
 
 // An omission is a version whose doubts are wrong, with the command lines that repair them.

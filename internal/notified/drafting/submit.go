@@ -1,6 +1,7 @@
 package drafting
 
 import (
+	"bytes"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -195,8 +196,10 @@ func (d *Desk) foresee(ctx context.Context, b batch.Batch) (*batch.Known, []prot
 	}
 	messages = slices.DeleteFunc(messages, func(m proto.Message) bool { // recorded, overtaken or not due yet
 		h := headerOf(m)
-		next, _, err := state.NextStatement(ledger, h.GetSubject())
-		return err == nil && next != h.GetSequence()
+		next, last, err := state.NextStatement(ledger, h.GetSubject())
+		followsAnother := next > 1 && !bytes.Equal(last[:], h.GetPredecessor())
+		notNext := next != h.GetSequence() || followsAnother
+		return err == nil && notNext
 	})
 	for _, m := range messages {
 		p, _ := m.(*recordv1.MeterParameters)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -39,6 +40,38 @@ func (t *Timeline) DoubtAbout(v *Version) Doubt { return t.doubtBack(v, 1) }
 // AddedBy returns the periods that the newest doubt about a version adds to the doubt before it.
 func (t *Timeline) AddedBy(v *Version) Spans {
 	return Spans(t.doubtBack(v, 1).GetSpans()).Without(t.doubtBack(v, 2).GetSpans())
+}
+
+// UnseenBy returns the periods that the newest doubt about source may be about, if that doubt and v were drafted at
+// the same time.
+func (t *Timeline) UnseenBy(v, source *Version) Spans {
+	if newest := t.DoubtAbout(source); newest.Envelope == nil || !Concurrent(newest.Stated, t.Chain[v.Number-1]) {
+		return nil
+	}
+	return t.raisedBy(source, 1)
+}
+
+// raisedBy returns the periods that the nth doubt about a version, counted from the newest, may be about. A doubt also
+// repeats the earlier periods, so a new period that overlaps one of them may include all of it.
+func (t *Timeline) raisedBy(v *Version, n int) Spans {
+	doubt := t.doubtBack(v, n)
+	earlier := t.doubtBack(v, n+1)
+	spans := Spans(doubt.GetSpans())
+	extended := slices.DeleteFunc(slices.Clone(spans), func(s *recordv1.CaptureSpan) bool {
+		return len(Spans{s}.Without(earlier.GetSpans())) == 0
+	})
+	samePeriods := len(extended) == 0 && len(Spans(earlier.GetSpans()).Without(spans)) == 0
+	if samePeriods && len(spans) > 0 && !doubt.restates(earlier) {
+		return spans
+	}
+	return extended
+}
+
+// restates reports whether d has the reason and the signers of an earlier doubt.
+func (d Doubt) restates(earlier Doubt) bool {
+	sameKey := func(a, b envelope.Signature) bool { return a.KeyID == b.KeyID }
+	return d.GetReason() == earlier.GetReason() &&
+		slices.EqualFunc(d.Envelope.Signatures, earlier.Envelope.Signatures, sameKey)
 }
 
 // doubtBack returns the nth doubt about a version, counted from the newest, or the zero Doubt.
@@ -153,12 +186,16 @@ func (t *Timeline) sourcesOf(v *Version) []*Version {
 }
 
 // seenBy returns the periods of the newest doubt about source that was not drafted at the same time as v. Either the
-// drafter of v could see that doubt, or the body that raised it could see v.
+// drafter of v could see that doubt, or the body that raised it could see v. It leaves out the periods of the newer
+// doubts, which may have another cause.
 func (t *Timeline) seenBy(v, source *Version) Spans {
-	for _, d := range slices.Backward(t.doubts[source.Subject()]) {
+	var unseen Spans
+	for n := 1; t.doubtBack(source, n).Envelope != nil; n++ {
+		d := t.doubtBack(source, n)
 		if !Concurrent(d.Stated, t.Chain[v.Number-1]) {
-			return d.GetSpans()
+			return Spans(d.GetSpans()).Without(unseen)
 		}
+		unseen = unseen.Join(t.raisedBy(source, n))
 	}
 	return nil
 }
@@ -210,12 +247,17 @@ func (h Handover) Loss() string {
 
 // Commands returns the command lines that put the lost periods in doubt again. A doubt about a version also covers its
 // copies, and is lifted together with theirs.
-func (h Handover) Commands(meter string) (commands []string) {
+func (h Handover) Commands(meter string) []string {
 	doubted := h.To
 	if h.To.copies(h.From) {
 		doubted = h.From
 	}
-	for _, s := range h.Lost {
+	return DoubtCommands(meter, doubted, h.Lost)
+}
+
+// DoubtCommands returns the command lines that put periods of a meter's version in doubt.
+func DoubtCommands(meter string, doubted *Version, spans Spans) (commands []string) {
+	for _, s := range spans {
 		flags := "--from " + notation.Moment(s.GetFromUnixNano())
 		if s.GetUntilUnixNano() != 0 {
 			flags += " --until " + notation.Moment(s.GetUntilUnixNano())

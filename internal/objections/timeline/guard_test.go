@@ -254,6 +254,12 @@ var histories = []struct {
 		w.record(w.doubt(w.registration, other, always))
 		return call{change}
 	}, ""},
+	{"a change drafted before another body doubted the same period", func(w *world) call {
+		w.record(w.doubt(w.registration, owner, always))
+		change := w.parameters(rightSpacing)
+		w.record(w.doubt(w.registration, other, always))
+		return call{change}
+	}, unseen},
 	{"a copy carried by the body that raised the doubt", func(w *world) call {
 		w.record(w.doubt(w.registration, other, always))
 		next := w.parameters(wrongSpacing)
