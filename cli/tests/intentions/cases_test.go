@@ -47,13 +47,62 @@ var cases = map[string]func(e *examiner){
 		e.correct(byCommand, 1, fields{"lane": "2"}, 0)
 		e.doubt(1, false)
 	},
+	"a new seal keeps another body's doubt, which that body alone can lift": func(e *examiner) {
+		e.body = otherBody
+		e.reviews = true
+		e.doubt(1, true)
+		e.change(byTable, fields{"seal": "4711"}, 0)
+		e.doubt(1, false)
+	},
+	"another program's repair does not end a newer doubt about the same period": func(e *examiner) {
+		e.doubt(1, true)
+		e.body = otherBody
+		e.changeWithoutChecks(fields{"table": "br"}, func() { e.doubt(1, true) })
+	},
+	"a correction back to doubted values is in doubt": func(e *examiner) {
+		e.doubt(1, true)
+		for _, spacing := range []string{"2.5 m", "2 m"} {
+			e.change(byCommand, fields{"channel_spacing": spacing}, 0)
+		}
+		e.correct(byCommand, 2, fields{"channel_spacing": "2 m"}, 0)
+	},
+	"a correction to the values of a repair does not put the repair in doubt": func(e *examiner) {
+		e.doubt(1, true)
+		e.change(byCommand, fields{"channel_spacing": "2.5 m"}, 0)
+		e.correct(byCommand, 1, fields{"channel_spacing": "2.5 m"}, 0)
+		e.correct(byCommand, 2, fields{"lane": "2"}, 0)
+	},
+	"a doubt that was lifted from other values does not excuse the doubted ones": func(e *examiner) {
+		e.doubt(1, true)
+		e.desk.CarryDoubts = true
+		e.change(byCommand, fields{"rate": "4000"}, 0)
+		e.doubt(2, false)
+		e.correct(byCommand, 2, fields{"rate": "2000"}, 0)
+	},
+	"a cancelled repair ends no doubt": func(e *examiner) {
+		e.doubt(1, true)
+		e.change(byCommand, fields{"channel_spacing": "2.5 m"}, now()+int64(time.Hour))
+		e.change(byCommand, fields{"channel_spacing": "2 m"}, now()+int64(2*time.Hour))
+		e.cancel(2)
+	},
+	"a suspension is redrafted after another one has ended": func(e *examiner) {
+		draft, err := e.draftStatus(toSuspend)
+		e.must(err)
+		e.decideStatus(toSuspend)
+		e.decideStatus(toResume)
+		again, err := e.redraft(draft)
+		e.must(err)
+		e.must(e.submit(again, e.truth))
+	},
 	"a redraft keeps the new site and seal": func(e *examiner) {
 		draft, err := e.draftChange(byCommand, fields{"lane": "2"}, 0)
 		e.must(err)
 		e.change(byCommand, fields{"site": "school"}, now())
 		e.breakSeal()
 		e.reseal()
-		e.recordChange(e.redraft(draft), fields{"lane": "2"})
+		again, err := e.redraft(draft)
+		e.must(err)
+		e.recordChange(again, fields{"lane": "2"})
 	},
 	"a correction by release 0.4.0 is corrected again": func(e *examiner) {
 		right := e.Parameters(meterID, now())
@@ -74,7 +123,7 @@ var cases = map[string]func(e *examiner){
 		draft, err := e.desk.DraftCorrection(e.TB.Context(), order, drafting.Certificate{})
 		e.must(err)
 		e.must(e.submit(draft, e.truth.corrected(3, fields{"channel_spacing": "2.5 m"})))
-		if again := e.redraft(held); again != nil {
+		if again, err := e.redraft(held); err == nil {
 			e.recordChange(again, fields{"lane": "2"})
 		}
 		e.change(byTable, fields{"site": "school"}, 0)

@@ -20,6 +20,7 @@ import (
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/objections"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/signers"
 )
@@ -27,6 +28,11 @@ import (
 // scheduled returns the time at which the meter's last recorded version begins.
 func (e *examiner) scheduled() int64 {
 	return state.VersionAt(e.meter().GetParameters(), math.MaxInt64).GetFromUnixNano()
+}
+
+// afterScheduled returns a time at which new parameters can begin.
+func (e *examiner) afterScheduled() int64 {
+	return time.Unix(0, max(now(), e.scheduled())).Truncate(time.Second).Add(time.Minute).UnixNano()
 }
 
 // refused reports whether drafting failed. It ends the test unless the ledger's rules make the intention impossible.
@@ -50,8 +56,40 @@ func (e *examiner) checkBeginning(draft *drafting.Draft, at int64) {
 	if at != 0 && from != at || at == 0 && from > now()+int64(130*time.Minute) {
 		e.TB.Fatalf("the change begins at %s", notation.Second(from))
 	}
-	if len(draft.Messages) != 1 {
+	most := 1
+	if e.truth.last().inDoubt() {
+		most++ // for the doubt that it carries
+	}
+	if len(draft.Messages) > most {
 		e.TB.Fatalf("the change has %d statements", len(draft.Messages))
+	}
+}
+
+// checkMerge checks the result of redrafting a change. A conflict must be refused, with all three values.
+func (e *examiner) checkMerge(refusal error, ancestor, recorded, named fields) {
+	names := conflicting(ancestor, recorded, named)
+	if len(names) == 0 {
+		return
+	}
+	if refusal == nil {
+		e.TB.Fatalf("the redraft overwrites the %s %q with %q", names[0], recorded[names[0]], named[names[0]])
+	}
+	shown := func(name string) bool {
+		hidden := func(f fields) bool { return !strings.Contains(refusal.Error(), f[name]) }
+		return !slices.ContainsFunc([]fields{ancestor, recorded, named}, hidden)
+	}
+	if !slices.ContainsFunc(names, shown) {
+		e.TB.Fatalf("the refusal does not show the three values of %v: %v", names, refusal)
+	}
+	e.seen["redraft conflicts"]++
+}
+
+// checkAdvice checks that the refusal to redraft a correction names its statement, which may no longer be the newest.
+func (e *examiner) checkAdvice(refusal error, number uint64) {
+	text, remedies := remedy.Split(refusal)
+	advice := correctionCommand.FindStringSubmatch(fmt.Sprint(text, remedies))
+	if advice == nil || advice[1] != fmt.Sprint(number) {
+		e.TB.Fatalf("the refusal does not advise to correct statement %d: %v", number, refusal)
 	}
 }
 
@@ -135,7 +173,10 @@ func differing(a, b fields) []string {
 }
 
 // checkLedger checks that the ledger states the truth.
-func (e *examiner) checkLedger() { e.must(e.compare(e.truth)) }
+func (e *examiner) checkLedger() {
+	e.must(e.compare(e.truth))
+	e.checkStatuses()
+}
 
 // compare returns how the ledger differs from a timeline. Only while a correction was unfinished may it doubt instead.
 func (e *examiner) compare(t timeline) (first error) {
@@ -150,7 +191,8 @@ func (e *examiner) compare(t timeline) (first error) {
 			first = fmt.Errorf("at %s the ledger has %s %q, want %q", notation.Moment(at), name, got[name],
 				want.values()[name])
 		} else if doubted != want.doubted(at) {
-			first = fmt.Errorf("at %s the ledger has doubted %t, want %t", notation.Moment(at), doubted, !doubted)
+			first = fmt.Errorf("at %s the ledger has doubted %t, but the model has the doubts %v", notation.Moment(at), doubted,
+				want.doubts)
 		}
 	})
 	return first
@@ -187,8 +229,8 @@ func (e *examiner) review(draft *drafting.Draft) string {
 	return e.desk.Summarise(e.TB.Context(), b, signers.InForce(e.chain.Certified())).String()
 }
 
-// checkReview checks that the signer sees exactly the fields that change, for each period.
-func (e *examiner) checkReview(draft *drafting.Draft, want timeline) {
+// checkReview checks that the signer sees exactly the fields that change, for each period. It returns the review.
+func (e *examiner) checkReview(draft *drafting.Draft, want timeline) string {
 	review := e.review(draft)
 	if strings.Contains(review, "would not accept") {
 		e.TB.Fatalf("the review expects a refusal:\n%s", review)
@@ -216,4 +258,16 @@ func (e *examiner) checkReview(draft *drafting.Draft, want timeline) {
 			e.TB.Fatalf("at %s the review shows %q, want %q:\n%s", notation.Second(at), shown, changed, review)
 		}
 	}
+	return review
+}
+
+// checkNeighbours checks that the review of a correction names the statements that keep the same wrong value.
+func (e *examiner) checkNeighbours(review string, number uint64, named fields) {
+	left := e.truth.sameMistake(number, named)
+	for _, other := range left {
+		if !strings.Contains(strings.ToLower(review), fmt.Sprintf("statement %d has the same", other)) {
+			e.TB.Fatalf("the review does not name statement %d, which has the same mistake:\n%s", other, review)
+		}
+	}
+	e.seen[fmt.Sprint("correction, neighbours left ", len(left) > 0)]++
 }

@@ -58,9 +58,39 @@ var pairs = map[string]func(e *examiner) (a, b *intention){
 	"a cancellation and a correction": func(e *examiner) (a, b *intention) {
 		return e.cancelling(2), e.correcting(byCommand, 1, fields{"lane": "2"})
 	},
+	"a cancellation and a copy of its doubted values": func(e *examiner) (a, b *intention) {
+		e.doubt(2, true)
+		return e.cancelling(2), e.changing(byCommand, fields{"lane": "2"})
+	},
+	"a doubt and a copy": func(e *examiner) (a, b *intention) {
+		e.body = otherBody
+		return e.doubting(doubt{2, longAgo, 0}), e.changing(byCommand, fields{"seal": "4711"})
+	},
+	"a second doubt about a period and a repair": func(e *examiner) (a, b *intention) {
+		e.doubt(2, true)
+		e.older = true
+		return e.doubting(doubt{2, now(), 0}), e.changing(byCommand, fields{"table": "br"})
+	},
+	"a second doubt about a period and a copy": func(e *examiner) (a, b *intention) {
+		e.doubt(2, true)
+		e.body = otherBody
+		return e.doubting(doubt{2, now(), 0}), e.changing(byCommand, fields{"lane": "2"})
+	},
+	"a status and a correction of the past": func(e *examiner) (a, b *intention) {
+		return e.deciding(toSuspend), e.correcting(byCommand, 1, fields{"lane": "2"})
+	},
+	"two changes of one field": func(e *examiner) (a, b *intention) {
+		return e.changing(byCommand, fields{"lane": "2"}), e.changing(byForm, fields{"lane": "3"})
+	},
 	"a new seal and a change": func(e *examiner) (a, b *intention) {
 		return e.resealing(), e.changing(byCommand, fields{"lane": "2"})
 	},
+}
+
+// rareSituations has what a pair must include, because few generated histories do.
+var rareSituations = map[string]string{
+	"two doubts":         "pair: redraft, doubt about the meter, refused false",
+	"a doubt and a copy": "pair: failed afterwards, doubt about a statement",
 }
 
 // One examiner does all of the work before each call of the other one.
@@ -69,8 +99,10 @@ func TestPairs(t *testing.T) {
 	const mostCalls = 16 // of one intention that nothing disturbs
 	for name, intend := range pairs {
 		t.Run(name, func(t *testing.T) {
+			seen := make(map[string]int)
 			for run := range 2 * mostCalls {
 				withSecondVersion(t, time.Hour, func(e *examiner) {
+					e.seen = seen
 					a, b := intend(e)
 					if run%2 == 1 {
 						a, b = b, a
@@ -80,7 +112,13 @@ func TestPairs(t *testing.T) {
 						calls, next = next, math.MaxInt
 						return calls, math.MaxInt
 					})
+					if !e.ended { // a repair must show the reason of every doubt that is left
+						e.change(byCommand, fields{"rate": "4000"}, e.afterScheduled())
+					}
 				})
+			}
+			if situation, ok := rareSituations[name]; ok && seen[situation] == 0 {
+				t.Errorf("no run has %q", situation)
 			}
 		})
 	}

@@ -66,6 +66,15 @@ type examiner struct {
 	desk   *drafting.Desk
 	sensor *statetest.Meter
 	truth  timeline
+	// statuses is the truth about suspensions and verifications.
+	statuses statuses
+	// reasons has the reason of every doubt so far, and ending those that the drafter of each change chose to end.
+	reasons []string
+	ending  map[digest.Digest][]string
+	// restated has the reasons of the doubts that a remedy asked for. Each stands for all earlier reasons.
+	restated []string
+	// body raises the next doubts.
+	body bodies
 	// unfinished lists the times during which an interrupted correction was left unfinished.
 	unfinished []receipt.Span
 	doubtTimes []int64 // at which a doubt begins or ends
@@ -73,6 +82,7 @@ type examiner struct {
 	meanwhile func()
 
 	script    bool // the examiner has no terminal
+	reviews   bool // the signers use the product's review, which is slow, and not only their keys
 	ended     bool // the model cannot follow the ledger any further
 	withdrawn bool // the first module is withdrawn
 	seen      map[string]int
@@ -92,9 +102,11 @@ func (e *examiner) Ask(questions []statement.Question) error {
 func found(tb testing.TB, recordVersion uint32) *examiner {
 	n := statetest.New(tb, statetest.Options{Organisations: 1, RecordVersion: recordVersion})
 	time.Sleep(time.Until(time.Unix(n.NowUnix, 0))) //nolint:forbidigo // the clock is simulated.
-	e := &examiner{truth: timeline{{statement: 1, fields: fields{}}}, seen: map[string]int{}}
+	e := &examiner{truth: timeline{{statement: 1, fields: fields{}}}, seen: map[string]int{},
+		ending: map[digest.Digest][]string{}, body: responsibleBody}
 	e.network = &network{Network: n, chain: follower.NewChain(n.ID), modules: map[string]digest.Digest{},
 		schemas: map[digest.Digest][]approval.Field{}}
+	e.accepted = e.noteStatus
 	e.desk = &drafting.Desk{Network: e.network, User: e}
 	return e
 }
@@ -103,11 +115,13 @@ func found(tb testing.TB, recordVersion uint32) *examiner {
 // in another order, unit and scale.
 func newExaminer(tb testing.TB, recordVersion uint32) *examiner {
 	e := found(tb, recordVersion)
+	e.admitOtherBody()
 	e.approve("test 2.0.0", []approval.Field{{Name: "threshold", Unit: "permille", Scale: -1},
 		{Name: "channel_spacing", Unit: "m", Scale: -2}})
 	e.approve("test 1.0.0", []approval.Field{{Name: "channel_spacing", Unit: "um"}, {Name: "threshold", Unit: "permille"}})
 	e.sensor = e.Register(meterID)
 	e.Register(bystanderID)
+	e.noteVerification(e.MeterRegistration(meterID, e.sensor.Key).GetVerification())
 	for name, values := range choices {
 		e.truth[0].fields[name] = values[0]
 	}
@@ -131,7 +145,7 @@ func (e *examiner) measure() {
 	e.must(err)
 	module, err := state.GetAlgorithm(e.Store, p.Algorithm)
 	e.must(err)
-	if !e.meter().GetBarred() && !module.GetWithdrawn() {
+	if !e.meter().GetBarred() && !e.suspended() && !module.GetWithdrawn() {
 		e.log("measure")
 		e.Algorithm = p.Algorithm
 		e.Approval = record.StatementDigest(record.TypeApproval, module.GetApprovalPayload())
@@ -193,10 +207,12 @@ func (e *examiner) table(way string, named fields, at int64) *batch.Table {
 
 func (e *examiner) draftChange(way string, named fields, at int64) (*drafting.Draft, error) {
 	e.log("change %v by %s, at %s", named, way, timeOrDefault(at))
-	if way == byCommand {
-		return e.desk.DraftParameters(context.Background(), e.flags(named, at))
-	}
-	return e.desk.DraftBatch(context.Background(), drafting.Batch{Change: batch.Parameters, Rows: e.table(way, named, at)})
+	return e.watch(func(desk *drafting.Desk) (*drafting.Draft, error) {
+		if way == byCommand {
+			return desk.DraftParameters(context.Background(), e.flags(named, at))
+		}
+		return desk.DraftBatch(context.Background(), drafting.Batch{Change: batch.Parameters, Rows: e.table(way, named, at)})
+	})
 }
 
 func timeOrDefault(at int64) string {
@@ -220,11 +236,20 @@ func (e *examiner) change(way string, named fields, at int64) {
 }
 
 func (e *examiner) recordChange(draft *drafting.Draft, named fields) {
-	m := versionsIn(draft)[0]
+	want := e.changedBy(draft, named, e.truth)
 	for i := range e.unfinished { // new parameters end an abandoned correction
-		e.unfinished[i].Until = min(e.unfinished[i].Until, m.GetEffectiveAtUnixNano())
+		e.unfinished[i].Until = min(e.unfinished[i].Until, want.last().from)
 	}
-	e.must(e.submit(draft, e.truth.changed(m.GetHeader().GetSequence(), m.GetEffectiveAtUnixNano(), named)))
+	if before := e.truth.last(); before.inDoubt() {
+		e.seen[fmt.Sprintf("change in doubt, copy %t, carried %t", want.last().copies(before), want.last().inDoubt())]++
+	}
+	e.must(e.submit(draft, want))
+}
+
+// changedBy returns a timeline after the change in a draft.
+func (e *examiner) changedBy(draft *drafting.Draft, named fields, t timeline) timeline {
+	m := versionsIn(draft)[0]
+	return t.changed(m.GetHeader().GetSequence(), m.GetEffectiveAtUnixNano(), named, e.ending[draft.Digest]...)
 }
 
 func versionsIn(draft *drafting.Draft) (versions []*recordv1.MeterParameters) {
@@ -249,11 +274,21 @@ func setParameter(row *register.Meter, name, value string) {
 	row.Parameters = slices.Concat(others, []string{name + ": " + value})
 }
 
+// unsettled reports whether a field may have had another value than its final one since the last measurement. An export
+// has no other date, so Lacre cannot know which value it showed.
+func (e *examiner) unsettled(name string, lastMeasured int64) bool {
+	final := e.truth.last().values()[name]
+	differs := func(p period) bool { return p.from >= e.truth.at(lastMeasured).from && p.values()[name] != final }
+	return slices.ContainsFunc(e.truth, differs) || e.meter().GetLastCorrection() != nil || len(e.unfinished) > 0
+}
+
 // submitExport submits an export of the fleet in which one cell has a value that it never had.
 func (e *examiner) submitExport(fleet *register.Register, column string, at int64) {
 	row := &fleet.Meters[0]
 	shown := func(m register.Meter) string { return fmt.Sprint(m.Seal, m.Site, m.Lane, m.Module, m.Parameters) }
 	outdated := shown(*row) != shown(e.export().Meters[0])
+	exported := fields{"seal": row.Seal, "site": row.Site, "lane": fmt.Sprint(row.Lane)}[column]
+	lastMeasured, _ := notation.ParseMoment(row.LastMeasurement) // 0 if there is none
 	number := 400 + len(e.Store.Blocks)
 	value := fmt.Sprint(number)
 	switch column {
@@ -274,8 +309,13 @@ func (e *examiner) submitExport(fleet *register.Register, column string, at int6
 	if at != 0 {
 		t.ForAll = map[string]string{"at": notation.Second(at)}
 	}
-	draft, err := e.desk.DraftBatch(context.Background(), t)
-	if outdated && strings.Contains(fmt.Sprint(err), "export it again") {
+	draft, err := e.watch(func(desk *drafting.Desk) (*drafting.Draft, error) {
+		return desk.DraftBatch(context.Background(), t)
+	})
+	if final := e.truth.last().values()[column]; err == nil && exported != "" && exported != final {
+		e.TB.Fatalf("the export overwrites the %s %q, which it does not show", column, final)
+	}
+	if (outdated || e.unsettled(column, lastMeasured)) && strings.Contains(fmt.Sprint(err), "export it again") {
 		e.seen["outdated export"]++
 	} else if !e.refused(err, at) {
 		e.seen[fmt.Sprint("export, scheduled ", e.scheduled() > now())]++
@@ -306,8 +346,13 @@ func (e *examiner) correct(way string, number uint64, named fields, at int64) {
 	e.seen[fmt.Sprintf("correction by %s, old %t, scheduled %t", way, number != e.truth.last().statement,
 		e.scheduled() > now())]++
 	want := e.truth.corrected(number, named)
-	e.checkReview(draft, want)
-	if err = e.submit(draft, want); !drafting.Overtaken(err) {
+	e.checkNeighbours(e.checkReview(draft, want), number, named)
+	err = e.submit(draft, want)
+	if e.doubtFirst(err, want) {
+		e.correct(way, number, named, 0)
+		return
+	}
+	if !drafting.Overtaken(err) {
 		e.must(err)
 		return
 	}
@@ -327,8 +372,10 @@ func (e *examiner) abandon(number uint64, named fields) bool {
 		return false
 	}
 	carrier := versionsIn(draft)[0]
-	for _, m := range draft.Messages[:slices.Index(draft.Messages, proto.Message(carrier))+1] {
-		e.Accept(e.Sign(m, statetest.Body()))
+	for _, signed := range e.sign(draft)[:slices.Index(draft.Messages, proto.Message(carrier))+1] {
+		leaf, err := record.FromEnvelope(signed)
+		e.must(err)
+		e.Accept(leaf)
 	}
 	e.log("  abandoned after its carrier")
 	e.unfinished = append(e.unfinished, receipt.Span{From: carrier.GetEffectiveAtUnixNano(), Until: math.MaxInt64})
@@ -337,14 +384,34 @@ func (e *examiner) abandon(number uint64, named fields) bool {
 	return true
 }
 
-// redraft drafts an overtaken file again. It returns nil if Lacre refuses.
-func (e *examiner) redraft(draft *drafting.Draft) *drafting.Draft {
+// redraft drafts an overtaken file again.
+func (e *examiner) redraft(draft *drafting.Draft) (*drafting.Draft, error) {
 	e.log("redraft")
 	b, err := batch.Parse(draft.File)
 	e.must(err)
-	again, err := e.desk.Redraft(context.Background(), b, 0)
-	e.seen[fmt.Sprintf("redraft, correction %t, refused %t", len(b) > 1, err != nil)]++
-	return again
+	var at int64
+	if m, _ := draft.Messages[0].(*recordv1.MeterStatus); m.GetAction() == recordv1.MeterAction_METER_ACTION_RESUME {
+		at = now() // the ledger itself refuses a resumption that precedes its suspension
+	}
+	again, err := e.watch(func(desk *drafting.Desk) (*drafting.Draft, error) {
+		return desk.Redraft(context.Background(), b, at)
+	})
+	if err != nil {
+		e.log("  refused: %v", err)
+	}
+	return again, err
+}
+
+// recordAgain redrafts and records a change that was drafted when the meter's newest values were those of ancestor. It
+// reports whether Lacre allowed that.
+func (e *examiner) recordAgain(draft *drafting.Draft, ancestor, named fields) bool {
+	again, err := e.redraft(draft)
+	e.checkMerge(err, ancestor, e.truth.last().values(), named)
+	e.seen[fmt.Sprint("redraft of a change, refused ", err != nil)]++
+	if err == nil {
+		e.recordChange(again, named)
+	}
+	return err == nil
 }
 
 func (e *examiner) draftCancellation(number uint64) (*drafting.Draft, error) {
@@ -368,32 +435,10 @@ func (e *examiner) cancel(number uint64) {
 	}
 	e.must(err)
 	e.checkReview(draft, e.truth.cancelled(number))
-	e.must(e.submit(draft, e.truth.cancelled(number)))
-}
-
-func (e *examiner) draftDoubt(d doubt) (*drafting.Draft, error) {
-	e.log("doubt %+v", d)
-	for _, at := range []int64{d.from, d.until} {
-		if at > longAgo {
-			e.doubtTimes = append(e.doubtTimes, at)
-		}
+	if err = e.submit(draft, e.truth.cancelled(number)); e.doubtFirst(err, e.truth.cancelled(number)) {
+		err = e.submit(draft, e.truth.cancelled(number))
 	}
-	return e.desk.DraftDoubt(context.Background(), drafting.Doubt{Meter: meterID, Statement: d.statement,
-		Reason: "under examination", FromUnixNano: d.from, UntilUnixNano: d.until, None: d.from == 0})
-}
-
-// doubt raises or lifts a doubt about all captures under a statement.
-func (e *examiner) doubt(number uint64, raise bool) {
-	d := doubt{statement: number}
-	want := e.truth.cleared(number)
-	if raise {
-		d.from = longAgo
-		want = e.truth.doubted(d)
-	}
-	draft, err := e.draftDoubt(d)
 	e.must(err)
-	e.seen[fmt.Sprint("doubt, continued ", len(draft.Messages) > 1)]++
-	e.must(e.submit(draft, want))
 }
 
 func (e *examiner) breakSeal() {
@@ -410,6 +455,7 @@ func (e *examiner) recordSeal() func(timeline) timeline {
 	m := e.Reverification(meterID, nil)
 	e.Accept(e.Sign(m, statetest.Body()))
 	e.seen["reseal"]++
+	e.noteVerification(m.GetVerification())
 	from := now()
 	return func(t timeline) timeline { return t.resealed(from, m.GetSeal()) }
 }
@@ -422,19 +468,13 @@ func (e *examiner) withdrawModule() {
 	e.withdrawn = true
 }
 
-func (e *examiner) sign(draft *drafting.Draft) batch.Batch {
-	b, err := batch.Parse(draft.File)
-	e.must(err)
-	for i := range b {
-		b[i], err = record.SignStatement(b[i].PayloadType, b[i].Payload, statetest.Body())
-		e.must(err)
-	}
-	return b
+// submit is submitSigned for a draft of the responsible body.
+func (e *examiner) submit(draft *drafting.Draft, want timeline) error {
+	return e.submitSigned(e.sign(draft), want)
 }
 
-// submit signs a draft and submits it, with an interruption after each statement. want then becomes the truth.
-func (e *examiner) submit(draft *drafting.Draft, want timeline) error {
-	b := e.sign(draft)
+// submitSigned submits a file, with an interruption after each statement. want then becomes the truth.
+func (e *examiner) submitSigned(b batch.Batch, want timeline) error {
 	for {
 		e.budget = 1
 		_, err := e.desk.SubmitAll(context.Background(), b, false)

@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/testseed"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
@@ -77,13 +78,22 @@ func (g *generator) anyExport() {
 
 // overtakenChange drafts a change, lets something else come first, and redrafts the change.
 func (g *generator) overtakenChange() {
-	named := g.named(byCommand, g.truth.last().values())
+	ancestor := g.truth.last().values()
+	named := g.named(byCommand, ancestor)
 	if draft, err := g.draftChange(byCommand, named, 0); !g.refused(err, 0) {
-		pick(g, g.anyChange, g.anyCorrection, g.repair)()
-		if again := g.redraft(draft); again != nil {
-			g.recordChange(again, named)
-		}
+		rival := func() { g.change(byCommand, g.rival(ancestor, named), 0) }
+		pick(g, g.anyChange, rival, g.anyCorrection, g.repair, g.anyDoubt, g.anyStatus)()
+		g.recordAgain(draft, ancestor, named)
 	}
+}
+
+// rival returns another change of one of the named fields, perhaps to the same value.
+func (g *generator) rival(old, named fields) fields {
+	name := pick(g, slices.Sorted(maps.Keys(named))...)
+	if value := pick(g, choices[name][1:]...); value != old[name] {
+		return fields{name: value}
+	}
+	return named
 }
 
 // overtakenCorrection is like overtakenChange for a correction.
@@ -92,8 +102,12 @@ func (g *generator) overtakenCorrection() {
 	named := g.named(byCommand, wrong.fields)
 	if draft, err := g.draftCorrection(byCommand, wrong.statement, named, 0); !g.refused(err, 0) {
 		pick(g, g.traffic, g.traffic, g.anyChange, g.anyCorrection, g.anyDoubt, g.repair)()
-		if again := g.redraft(draft); again != nil {
+		again, err := g.redraft(draft)
+		g.seen[fmt.Sprint("redraft of a correction, refused ", err != nil)]++
+		if err == nil {
 			g.must(g.submit(again, g.truth.corrected(wrong.statement, named)))
+		} else if len(advisedDoubts(err)) == 0 {
+			g.checkAdvice(err, wrong.statement)
 		}
 	}
 }
@@ -101,15 +115,14 @@ func (g *generator) overtakenCorrection() {
 // abandonedCorrection leaves a correction unfinished. A change then returns the meter to its own values.
 func (g *generator) abandonedCorrection() {
 	way := pick(g, byCommand, byForm)
-	named := g.named(way, g.truth.last().values())
+	ancestor := g.truth.last().values()
+	named := g.named(way, ancestor)
 	draft, err := g.draftChange(way, named, 0)
 	if g.refused(err, 0) || !g.abandon(1, g.named(byCommand, g.truth[0].fields)) {
 		return
 	}
 	g.traffic()
-	if again := g.redraft(draft); again != nil {
-		g.recordChange(again, named)
-	} else {
+	if !g.recordAgain(draft, ancestor, named) {
 		g.change(way, named, 0)
 	}
 }
@@ -127,7 +140,42 @@ func (g *generator) anyCancellation() {
 
 func (g *generator) anyDoubt() {
 	p := pick(g, g.truth.last(), pick(g, g.truth...))
-	g.doubt(p.statement, len(p.doubtsAbout(p.statement)) == 0)
+	g.doubt(p.statement, !p.inDoubt() || pick(g, true, false, false))
+}
+
+// doubtedChange puts the newest values in doubt, and then changes the meter.
+func (g *generator) doubtedChange() {
+	if last := g.truth.last(); !last.inDoubt() {
+		g.doubt(last.statement, true)
+	}
+	g.anyChange()
+}
+
+// undoneRepair doubts the newest values and changes them. A correction then states that they never changed.
+func (g *generator) undoneRepair() {
+	doubted := g.truth.last()
+	g.doubt(doubted.statement, true)
+	old := doubted.fields["rate"]
+	others := slices.DeleteFunc(slices.Clone(choices["rate"]), func(rate string) bool { return rate == old })
+	g.change(byCommand, fields{"rate": pick(g, others...)}, 0)
+	if repair := g.truth.last(); !repair.copies(doubted) {
+		g.correct(byCommand, repair.statement, fields{"rate": old}, 0)
+	}
+}
+
+// releasedChange changes the meter with another program, perhaps after a doubt has overtaken the change.
+func (g *generator) releasedChange() {
+	last := g.truth.last()
+	meanwhile := pick(g, func() {}, func() { g.doubt(last.statement, true) })
+	g.changeWithoutChecks(g.named(byCommand, last.values()), meanwhile)
+}
+
+func (g *generator) anyStatus() {
+	if g.suspended() {
+		g.decideStatus(pick(g, toResume, toResume, toVerify))
+	} else {
+		g.decideStatus(pick(g, toSuspend, toVerify))
+	}
 }
 
 // repair bars the meter, tries a correction, and reseals the meter.
@@ -165,18 +213,23 @@ func (g *generator) intend(kind string, p period) *intention {
 		return g.doubting(g.anyDoubtAbout(0))
 	case toLift:
 		statement := pick(g, p.statement, p.statement, 0)
-		if len(p.doubtsAbout(statement)) == 0 {
+		if !g.truth.of(statement).liftable(statement) {
 			g.doubt(statement, true)
 		}
 		return g.doubting(doubt{statement: statement})
-	default:
+	case toReseal:
 		return g.resealing()
+	case toResume:
+		if !g.suspended() {
+			g.decideStatus(toSuspend)
+		}
 	}
+	return g.deciding(kind)
 }
 
 // anyPair lets two examiners work at once, mostly on the newest parameters.
 func (g *generator) anyPair() {
-	pair := pick(g, slices.Concat(allPairs(), slices.Repeat(delicatePairs, 4))...)
+	pair := pick(g, slices.Concat(allPairs(), slices.Repeat(delicatePairs, 3))...)
 	g.random.Shuffle(2, func(i, j int) { pair[i], pair[j] = pair[j], pair[i] })
 	if slices.Contains(pair[:], toCancel) && g.scheduled() < now() {
 		g.change(byCommand, g.named(byCommand, g.truth.last().values()), now()+int64(time.Hour))
@@ -187,6 +240,7 @@ func (g *generator) anyPair() {
 		if kind != toCancel {
 			p = pick(g, p, p, pick(g, g.truth...))
 		}
+		g.body = pick(g, responsibleBody, otherBody)
 		both = append(both, g.intend(kind, p))
 	}
 	if slices.Contains(both, nil) {
@@ -203,12 +257,71 @@ func (g *generator) anyPair() {
 func (g *generator) step(random *rand.Rand) {
 	g.random = random
 	g.script = pick(g, true, false)
+	g.body = pick(g, responsibleBody, otherBody)
+	g.reviews = g.random.IntN(8) == 0
+	g.desk.CarryDoubts = pick(g, true, false, false)
+	if g.suspended() && pick(g, true, false) {
+		g.decideStatus(toResume)
+	}
 	if !g.withdrawn && g.random.IntN(100) == 0 {
 		g.withdrawModule()
 	}
 	pick(g, g.traffic, g.traffic, g.traffic, g.anyChange, g.anyChange, g.anyChange, g.anyCorrection, g.anyCorrection,
 		g.anyCorrection, g.anyCorrection, g.anyExport, g.overtakenChange, g.overtakenCorrection, g.anyCancellation,
-		g.anyCancellation, g.anyDoubt, g.repair, g.abandonedCorrection, g.anyPair, g.anyPair, g.anyPair, g.anyPair)()
+		g.anyCancellation, g.anyDoubt, g.anyDoubt, g.doubtedChange, g.releasedChange, g.anyStatus, g.overtakenBar, g.repair,
+		g.overtakenSuspension, g.abandonedCorrection, g.anyPair, g.anyPair, g.anyPair, g.anyPair, g.anyPair,
+		g.anyPair, g.anyPair, g.undoneRepair)()
+}
+
+// overtakenBar drafts the report of a broken seal, lets something else come first, and redrafts the report.
+func (g *generator) overtakenBar() {
+	draft, err := g.desk.DraftMeterStatus(g.TB.Context(),
+		drafting.MeterStatus{Meter: meterID, Change: "seal-broken", Reason: "found on site"})
+	g.must(err)
+	pick(g, g.anyChange, g.anyStatus, g.repair)()
+	again, err := g.redraft(draft)
+	g.must(err)
+	g.must(g.submit(again, g.truth))
+	g.seen["redraft of a bar"]++
+	g.reseal()
+	g.wait(time.Second)
+}
+
+// overtakenSuspension is like overtakenBar for a suspension.
+func (g *generator) overtakenSuspension() {
+	if g.suspended() {
+		g.decideStatus(toResume)
+	}
+	draft, err := g.draftStatus(toSuspend)
+	g.must(err)
+	interrupt := func() {
+		g.decideStatus(toSuspend)
+		g.decideStatus(toResume)
+	}
+	g.wait(time.Second)
+	pick(g, g.anyChange, g.repair, interrupt)()
+	again, err := g.redraft(draft)
+	g.must(err)
+	g.must(g.submit(again, g.truth))
+	if !g.suspended() {
+		g.TB.Fatal("the redrafted suspension is not in force")
+	}
+	g.seen["redraft of a suspension"]++
+}
+
+// live carries out one history. world chooses the record version and the approval service.
+func live(tb testing.TB, world uint64, steps []uint64, seen map[string]int) {
+	g := &generator{examiner: newExaminer(tb, state.RecordVersion-uint32(world%2))}
+	g.older = world/2%3 == 2
+	g.seen = seen
+	seen[fmt.Sprint("older service ", g.older)]++
+	for _, step := range steps {
+		g.step(rand.New(rand.NewPCG(world, step)))
+		if g.ended {
+			seen["ended early"]++
+			return
+		}
+	}
 }
 
 // attempt is the test of one history. Its failures go to package rapid, which then looks for a shorter history.
@@ -230,24 +343,42 @@ var situations = []string{
 	"correction by command, old true, scheduled true", "correction by form, old true, scheduled true",
 	"correction refused", "correction overtaken", "correction abandoned", "wrong values in doubt",
 	"export, scheduled false", "export, scheduled true", "outdated export",
-	"redraft, correction false, refused false", "redraft, correction true, refused false",
-	"redraft, correction true, refused true", "cancellation, refused false", "cancellation, refused true",
-	"doubt, continued false", "doubt, continued true", "reseal",
+	"redraft of a change, refused false", "redraft conflicts", "redraft of a bar", "redraft of a suspension",
+	"redraft of a correction, refused false", "redraft of a correction, refused true",
+	"a correction restores doubted values", "correction, neighbours left true",
+	"cancellation, refused false", "cancellation, refused true",
+	"doubt, continued false", "doubt, continued true", "reseal", "older service false", "older service true",
+	"change in doubt, copy true, carried true", "change in doubt, copy false, carried true",
+	"change in doubt, copy false, carried false", "the other body signs a carried doubt",
+	"the other body lifts a carried doubt", "a copy keeps its doubts",
+	"other program, copy true, refused true", "other program, copy false, refused true",
+	"other program, copy false, refused false",
+	"pair: redraft, resumption, refused true", "pair: redraft, verification, refused true",
+	"pair: redraft, suspension, refused false", "pair: failed afterwards, change",
 	"pair: refused, correction", "pair: refused, doubt about a statement",
 	"pair: refused, change", "pair: refused, cancellation", "pair: copy repaired", "pair: conflict",
-	"pair: failed afterwards, correction", "pair: failed afterwards, doubt about a statement",
-	"pair: redraft, doubt about a statement, refused false", "pair: redraft, doubt about the meter, refused false",
+	"pair: failed afterwards, correction",
+	"pair: redraft, doubt about a statement, refused false",
 	"pair: redraft, end of a doubt, refused true", "pair: redraft, change, refused false",
 }
 
 // delicatePairs are the kinds of intention that affect each other, although the ledger does not order them.
 var delicatePairs = [][2]string{{toCorrect, toDoubtStatement}, {toCorrect, toLift}, {toCorrect, toDoubtStatement},
-	{toCancel, toChange}, {toCancel, toCorrect}}
+	{toCancel, toChange}, {toCancel, toCorrect}, {toChange, toDoubtStatement}, {toChange, toDoubtStatement},
+	{toChange, toLift}}
 
-// allPairs returns every two kinds of intention.
+// allPairs returns every two kinds of intention. A status is paired only with the kinds that can overtake it.
 func allPairs() (pairs [][2]string) {
+	kinds := []string{toCancel, toDoubtStatement, toDoubtMeter, toLift, toChange, toCorrect, toReseal}
 	for i, a := range kinds {
 		for _, b := range kinds[i:] {
+			pairs = append(pairs, [2]string{a, b})
+		}
+	}
+	rivals := []string{toChange, toCorrect, toReseal}
+	for _, a := range []string{toSuspend, toResume, toVerify} {
+		rivals = append(rivals, a)
+		for _, b := range rivals {
 			pairs = append(pairs, [2]string{a, b})
 		}
 	}
@@ -281,17 +412,7 @@ func TestLedgerStatesWhatTheExaminerMeant(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		world := rapid.Uint64().Draw(rt, "world")
 		rounds := rapid.SliceOfN(rapid.SliceOfN(rapid.Uint64(), 0, 8), 1, 5).Draw(rt, "steps")
-		rapid.SyncTest(rt, func(rt *rapid.T) {
-			g := &generator{examiner: newExaminer(attempt{t, rt}, state.RecordVersion-uint32(world%2))}
-			g.seen = seen
-			for _, step := range slices.Concat(rounds...) {
-				g.step(rand.New(rand.NewPCG(world, step)))
-				if g.ended {
-					seen["ended early"]++
-					break
-				}
-			}
-		})
+		rapid.SyncTest(rt, func(rt *rapid.T) { live(attempt{t, rt}, world, slices.Concat(rounds...), seen) })
 	})
 	t.Log(seen)
 	required := slices.Clone(situations)

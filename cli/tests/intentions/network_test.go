@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/core/approval"
@@ -17,8 +18,10 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
@@ -26,6 +29,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/internal/objections"
+	doubts "github.com/lacre-metrology/lacre/internal/objections/timeline"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
@@ -39,6 +43,10 @@ type network struct {
 	schemas map[digest.Digest][]approval.Field // the parameters of each module
 	// budget is the number of statements that it records before the connection breaks.
 	budget int
+	// accepted is called with each statement that the approval service records.
+	accepted func(*envelope.Envelope)
+	// older is set for an approval service of a release that does not refuse parameters which lose a doubt.
+	older bool
 	// worker is the one of two colleagues whose turn it is, or nil.
 	worker *colleague
 	// fault, if not nil, returns the error of the replicas. stale, if not nil, is the newest state that they have.
@@ -64,6 +72,16 @@ func (n *network) approve(name string, parameters []approval.Field) {
 	terms.ModuleName, terms.ModuleVersion, _ = strings.Cut(name, " ")
 	terms.Schema.Parameters = parameters
 	n.Accept(n.SignApproval(terms, statetest.Body(), statetest.Maker()))
+}
+
+// admitOtherBody adds a second notified body to the configuration.
+func (n *network) admitOtherBody() {
+	config := proto.CloneOf(n.Config)
+	config.Header = n.Header(record.SubjectNetwork)
+	config.NotifiedBodies = append(config.NotifiedBodies, &recordv1.NotifiedBody{Id: bodyIDs[otherBody], Threshold: 1,
+		Keys: [][]byte{statetest.Tagged(signature.Ed25519, keys[otherBody])}, Organisation: statetest.OrganisationID(0)})
+	n.Accept(n.Sign(config, statetest.Root(statetest.OrganisationID(0)), keys[otherBody]))
+	n.Config = config
 }
 
 func (n *network) meter() *statev1.Meter {
@@ -178,21 +196,48 @@ func (a approver) SubmitStatement(ctx context.Context, r *approvalv1.SubmitState
 	return &approvalv1.SubmitStatementResponse{Index: o.GetIndex(), CertifiedHeight: response.GetCertifiedHeight()}, nil
 }
 
-// SubmitStatements records each statement in a separate block. Its dry run refuses nothing.
-func (a approver) SubmitStatements(_ context.Context, r *approvalv1.SubmitStatementsRequest,
+// guard returns what the approval service refuses of the statements of one call.
+func (a approver) guard(ctx context.Context, pending []*envelope.Envelope) map[digest.Digest]*reason.Error {
+	if a.older {
+		return nil
+	}
+	certified := a.follow()
+	read := func(_ context.Context, subjects []string) ([]receipt.Stated, error) {
+		c := history.NewChronicle(history.NoRecord, subjects...)
+		a.fill(c)
+		return c.OnAny(certified.Head().Height, subjects...), nil
+	}
+	refusals, err := doubts.Guard(ctx, certified, read, pending)
+	a.must(err)
+	return refusals
+}
+
+// SubmitStatements records each statement in a separate block. Only the guard refuses anything in a dry run.
+func (a approver) SubmitStatements(ctx context.Context, r *approvalv1.SubmitStatementsRequest,
 	_ ...grpc.CallOption) (*approvalv1.SubmitStatementsResponse, error) {
-	response := new(approvalv1.SubmitStatementsResponse)
+	var pending []*envelope.Envelope
 	for _, file := range r.GetEnvelopes() {
+		e, err := envelope.Parse(file)
+		a.must(err)
+		pending = append(pending, e)
+	}
+	refusals := a.guard(ctx, pending)
+
+	response := new(approvalv1.SubmitStatementsResponse)
+	for _, e := range pending {
 		answer := new(approvalv1.StatementOutcome)
 		response.Outcomes = append(response.Outcomes, answer)
+		if refusal := refusals[e.Digest()]; refusal != nil {
+			answer.Reason = string(refusal.Reason)
+			answer.Detail = refusal.Detail
+			continue
+		}
 		if r.GetDryRun() {
 			continue
 		}
 		if a.budget == 0 {
 			return nil, errInterrupted
 		}
-		e, err := envelope.Parse(file)
-		a.must(err)
 		leaf, err := record.FromEnvelope(e)
 		a.must(err)
 		if a.worker != nil {
@@ -202,8 +247,9 @@ func (a approver) SubmitStatements(_ context.Context, r *approvalv1.SubmitStatem
 		answer.Index = o.Index
 		if o.Accepted {
 			a.budget--
+			a.accepted(e)
 			if a.worker != nil {
-				a.worker.own.recorded = true
+				a.worker.own.recorded++
 			}
 		} else if o.Reason != reason.Duplicate {
 			answer.Reason = string(o.Reason)

@@ -1,6 +1,7 @@
 package intentions
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -11,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
@@ -22,46 +22,41 @@ import (
 // This file lets two examiners work at once. Each may be stopped before any call to the network, so the other one can
 // act within a draft, between a check and its submission, and between two statements of a file.
 
-// The kinds of intention.
-const (
-	toChange         = "change"
-	toCorrect        = "correction"
-	toCancel         = "cancellation"
-	toDoubtStatement = "doubt about a statement"
-	toDoubtMeter     = "doubt about the meter"
-	toLift           = "end of a doubt"
-	toReseal         = "reseal"
-)
-
-var kinds = []string{toChange, toCorrect, toCancel, toDoubtStatement, toDoubtMeter, toLift, toReseal}
-
 // An intention is what one of two examiners wants, and how far the work has come.
 type intention struct {
 	act
 	kind      string
 	statement uint64 // the one that it is about, if any
+	named     fields // of a change
+	doubt     raised // of a doubt
+	signers   bodies // of a doubt or its end; otherwise 0
 	// draft drafts it from the start. New parameters begin at the given time, or by default if that is 0.
 	draft func(at int64) (*drafting.Draft, error)
 
 	last     *drafting.Draft
-	recorded bool // some of its statements are on the ledger
+	recorded int // how many statements of it, and of its remedies, are on the ledger
+	finished bool
+	// ancestor has the meter's newest values at the last draft from the start, or is nil if the model cannot know them.
+	ancestor fields
+	// known is the number of the meter's statements at the last draft.
+	known uint64
 }
+
+func unchanged(t timeline) timeline { return t }
 
 // conflictsWith reports whether another intention may leave nothing to do, or make this one impossible.
 func (i *intention) conflictsWith(other *intention) bool {
 	return i.kind == other.kind && i.statement == other.statement ||
 		i.kind == toLift && (other.kind == toLift || other.kind == toCorrect) || // both may follow the same remedy
 		i.kind == toCorrect && other.kind == toCancel && i.statement == other.statement ||
-		i.kind == toCancel && other.kind == toCorrect
+		i.kind == toCancel && other.kind == toCorrect ||
+		i.kind == toVerify && other.kind == toReseal // which may begin in the same second
 }
 
 func (e *examiner) changing(way string, named fields) *intention {
-	i := &intention{kind: toChange}
+	i := &intention{kind: toChange, named: named}
 	i.draft = func(at int64) (*drafting.Draft, error) { return e.draftChange(way, named, at) }
-	i.effect = func(t timeline) timeline {
-		m := versionsIn(i.last)[0]
-		return t.changed(m.GetHeader().GetSequence(), m.GetEffectiveAtUnixNano(), named)
-	}
+	i.effect = func(t timeline) timeline { return e.changedBy(i.last, named, t) }
 	return i
 }
 
@@ -79,15 +74,37 @@ func (e *examiner) cancelling(number uint64) *intention {
 
 // doubting raises a doubt or, if it has no beginning, lifts all doubts about its statement.
 func (e *examiner) doubting(d doubt) *intention {
-	i := &intention{kind: toDoubtStatement, statement: d.statement}
-	i.draft = func(int64) (*drafting.Draft, error) { return e.draftDoubt(d) }
-	i.effect = func(t timeline) timeline { return t.doubted(d) }
+	i := &intention{kind: toDoubtStatement, statement: d.statement, doubt: e.raise(d), signers: e.body}
+	i.draft = func(int64) (*drafting.Draft, error) { return e.draftRaised(e.desk, i.doubt) }
+	before := e.truth
+	i.effect = func(t timeline) timeline {
+		if !i.informed {
+			return t.doubted(i.doubt, before)
+		}
+		return t.doubted(i.doubt, t.until(i.known))
+	}
 	switch {
 	case d.from == 0:
 		i.kind = toLift
-		i.effect = func(t timeline) timeline { return t.cleared(d.statement) }
+		i.signers = e.truth.of(d.statement).doubters(d.statement)
+		i.effect = func(t timeline) timeline {
+			t, _ = t.cleared(d.statement)
+			return t
+		}
 	case d.statement == 0:
 		i.kind = toDoubtMeter
+	}
+	return i
+}
+
+// deciding suspends, resumes or verifies the meter. An earlier suspension must end before a new one can begin.
+func (e *examiner) deciding(kind string) *intention {
+	i := &intention{kind: kind, act: act{effect: unchanged}}
+	i.draft = func(int64) (*drafting.Draft, error) {
+		if kind == toSuspend && e.suspended() {
+			e.resumeAtOnce()
+		}
+		return e.draftStatus(kind)
 	}
 	return i
 }
@@ -98,7 +115,7 @@ func (e *examiner) resealing() *intention {
 	i.draft = func(int64) (*drafting.Draft, error) {
 		e.breakSeal()
 		i.effect = e.recordSeal()
-		i.recorded = true
+		i.recorded++
 		e.wait(time.Second)
 		return nil, nil //nolint:nilnil // there is nothing to sign.
 	}
@@ -115,6 +132,8 @@ type colleague struct {
 	hurried int
 	// copied is the number of a statement that, as a failure reported, copied the values of a cancelled one.
 	copied uint64
+	// remedies are the doubts that the colleague raised because a failure asked for them.
+	remedies []raised
 }
 
 // errStopped ends a colleague's work after the test has failed.
@@ -128,6 +147,7 @@ func (c *colleague) work(yield func(struct{}) bool) {
 	}()
 	c.yield = yield
 	c.carryOut(c.own)
+	c.own.finished = true
 }
 
 func (c *colleague) pause() {
@@ -142,7 +162,9 @@ func (c *colleague) pause() {
 func (c *colleague) decide(i *intention) {
 	c.pause()
 	c.hurried = 1
-	i.informed = c.other.recorded
+	i.informed = c.other.recorded > 0
+	i.halfInformed = i.kind == toDoubtStatement && i.informed && !c.other.finished
+	i.known = uint64(len(c.meter().GetStatements()))
 }
 
 // maxFailures bounds how often one colleague may have to follow a remedy.
@@ -152,7 +174,8 @@ const maxFailures = 6
 func (c *colleague) carryOut(i *intention) {
 	c.draftAnew(i)
 	for failures := 0; i.last != nil; failures++ {
-		b := c.sign(i.last)
+		b := c.signAs(i.last, cmp.Or(i.signers, responsibleBody))
+		rivals := c.other.recorded
 		err := c.send(b)
 		if err == nil {
 			return
@@ -162,14 +185,15 @@ func (c *colleague) carryOut(i *intention) {
 			c.TB.Fatalf("the remedies do not help")
 		}
 
-		if !drafting.Overtaken(err) {
+		overtaken := drafting.Overtaken(err)
+		if !overtaken && c.other.recorded == rivals { // or else the other examiner may have removed the cause
 			c.checkFailsAgain(b)
 		}
-		c.followRemedies(err)
+		c.followRemedies(err, overtaken)
 		switch {
-		case drafting.Overtaken(err) && !b.IsSequence():
+		case overtaken && !b.IsSequence():
 			c.draftAgain(i)
-		case drafting.Overtaken(err) || strings.Contains(err.Error(), "not submitted"):
+		case overtaken || strings.Contains(err.Error(), "not submitted"):
 			c.seen["pair: refused, "+i.kind]++
 			c.draftAnew(i)
 		default:
@@ -211,19 +235,27 @@ func (c *colleague) draftAnew(i *intention) {
 	draft, err := i.draft(0)
 	if err != nil && (wasScheduled || c.scheduled() > now()) {
 		c.decide(i)
-		later := time.Unix(0, max(now(), c.scheduled())).Truncate(time.Second).Add(time.Minute)
-		draft, err = i.draft(later.UnixNano())
+		draft, err = i.draft(c.afterScheduled())
 	}
 	i.last = draft
+	i.ancestor = nil
+	if !i.informed {
+		i.ancestor = c.truth.last().values()
+	} else if i.kind == toLift {
+		i.signers |= c.other.signers // whose doubt the examiner now sees, and lifts too
+	}
 	if err == nil {
 		return
 	}
 
 	// A doubt that is partly lifted must end wholly. The other examiner may have recorded the rest.
-	if i.kind != toLift || !i.recorded {
-		i.effect = func(t timeline) timeline { return t }
+	if i.kind != toLift || i.recorded == 0 {
+		i.effect = unchanged
 	}
-	if c.other.recorded && i.conflictsWith(c.other) || i.kind == toCancel && c.mayRefuseCancellation(err) {
+	forestalled := c.other.recorded > 0 && i.conflictsWith(c.other)
+	uncancellable := i.kind == toCancel && c.mayRefuseCancellation(err)
+	needless := i.kind == toResume && c.other.kind == toSuspend // which ends the earlier suspension itself
+	if forestalled || uncancellable || needless {
 		c.log("  %s gives up: %v", c.name, err)
 		c.seen["pair: conflict"]++
 	} else {
@@ -239,36 +271,49 @@ func (c *colleague) draftAgain(i *intention) {
 	if i.kind == toLift || i.kind == toCancel {
 		i.informed = informed
 	}
-	i.last = c.redraft(i.last)
+	meanwhile := *c.other
+	var err error
+	i.last, err = c.redraft(i.last)
+	if i.kind == toChange && i.ancestor != nil && meanwhile.finished {
+		c.checkMerge(err, i.ancestor, meanwhile.effect(c.truth).last().values(), i.named)
+	}
+	if meanwhile.recorded > 0 && !informed {
+		c.checkRedraftedStatus(err, i.kind, meanwhile.kind)
+	}
 	c.seen[fmt.Sprintf("pair: redraft, %s, refused %t", i.kind, i.last == nil)]++
 	if i.last == nil {
 		c.draftAnew(i)
 	}
 }
 
-var (
-	doubtCommand = regexp.MustCompile(`lacre meter doubt a --statement (\d+) ` +
-		`(?:--none|--from (\S+)(?: --until (\S+))?)`)
-	correctionCommand = regexp.MustCompile(`lacre meter correct a --statement (\d+)`)
-)
+var correctionCommand = regexp.MustCompile(`lacre meter correct a --statement (\d+)`)
 
 // followRemedies runs the commands that a failure suggests for statements that are already recorded.
-func (c *colleague) followRemedies(failure error) {
+func (c *colleague) followRemedies(failure error, overtaken bool) {
 	_, remedies := remedy.Split(failure)
-	if len(remedies) == 0 && !drafting.Overtaken(failure) {
+	if len(remedies) == 0 && !overtaken {
 		c.TB.Fatalf("the failure has no remedy: %v", failure)
 	}
 	text := strings.Join(remedies, "\n")
-	if command := correctionCommand.FindStringSubmatch(text); command != nil {
+	if command := correctionCommand.FindStringSubmatch(text); command != nil && strings.Contains(text, "are recorded") {
 		c.copied, _ = strconv.ParseUint(command[1], 10, 64)
 	}
-	for _, command := range doubtCommand.FindAllStringSubmatch(text, -1) {
-		var d doubt
-		d.statement, _ = strconv.ParseUint(command[1], 10, 64)
-		d.from, _ = notation.ParseMoment(command[2]) // 0 if the flag is absent
-		d.until, _ = notation.ParseMoment(command[3])
-		c.carryOut(c.doubting(d))
+	for _, d := range advisedDoubts(failure) {
+		i := c.doubting(d)
+		i.signers = c.doubters()
+		i.doubt.by = i.signers
+		c.restated = append(c.restated, i.doubt.reason)
+		c.carryOut(i)
+		if i.kind != toLift {
+			c.remedies = append(c.remedies, i.doubt)
+		}
 	}
+}
+
+// doubters returns the bodies that raised the doubts which a remedy may be about.
+func (c *colleague) doubters() bodies {
+	last := c.truth.last()
+	return cmp.Or(c.own.signers|c.other.signers, last.doubters(last.statement), responsibleBody)
 }
 
 // A schedule returns how many calls to the network the next colleague makes, and how many statements the network then
@@ -281,14 +326,17 @@ func (e *examiner) together(a, b *intention, next schedule) {
 	second := &colleague{examiner: e, name: "B", own: b, other: a}
 	e.takeTurns(next, first, second)
 	e.noteUnfinished()
+	e.checkStatuses()
 
+	remedies := slices.Concat(first.remedies, second.remedies)
 	if copied := max(first.copied, second.copied); copied != 0 {
-		e.repairCopy(copied, a, b)
+		e.repairCopy(copied, a, b, remedies)
 		return
 	}
 	results, all := e.truth.outcomes(a.act, b.act)
 	var mismatches []error
 	for _, result := range results {
+		result = e.remedied(result, remedies)
 		if err := e.compare(result); err != nil {
 			mismatches = append(mismatches, err)
 		} else {
@@ -298,6 +346,22 @@ func (e *examiner) together(a, b *intention, next schedule) {
 	if len(mismatches) == len(results) || all && len(mismatches) > 0 {
 		e.TB.Fatalf("%s and %s: %v", a.kind, b.kind, errors.Join(mismatches...))
 	}
+}
+
+// remedied returns a timeline with the doubts that remedies asked for. They count like any other signed doubt.
+func (e *examiner) remedied(t timeline, remedies []raised) timeline {
+	for _, d := range remedies {
+		if t.index(d.statement) < 0 { // it names a continuation, which the model does not know
+			from := e.beginningOf(d.statement)
+			p := t.at(from)
+			d.statement = p.statement
+			d.from = max(d.from, from)
+			// The end of an earlier statement's doubt would now stop within the period.
+			e.ended = e.ended || !slices.ContainsFunc(p.doubts, func(old raised) bool { return old.statement == p.statement })
+		}
+		t = t.doubted(d, t)
+	}
+	return t
 }
 
 func (e *examiner) takeTurns(next schedule, colleagues ...*colleague) {
@@ -345,36 +409,39 @@ func (e *examiner) noteUnfinished() {
 }
 
 // repairCopy corrects a statement that copied the values of a cancelled one. Both intentions must then hold.
-func (e *examiner) repairCopy(copied uint64, a, b *intention) {
+func (e *examiner) repairCopy(copied uint64, a, b *intention, remedies []raised) {
 	e.seen["pair: copy repaired"]++
 	if a.kind != toCancel {
 		a, b = b, a
 	}
-	want := b.effect(a.effect(e.truth))
 	from := e.beginningOf(copied)
-	right := want.at(from).values()
+	right := b.effect(a.effect(e.truth)).at(from).values()
+	before := b.effect(e.truth)
 	if b.kind == toCorrect {
 		// A continuation has outlived its statement, and keeps that statement's doubts under another number.
-		want = append(want, period{from: from, statement: copied, fields: right, doubts: e.truth.last().doubts})
+		last := before.last()
+		before = append(before, period{from: from, statement: copied, fields: e.statedAt(from), doubts: last.doubts})
 		e.ended = true
 	}
+	recorded := e.remedied(a.effect(before), remedies)
 
 	named := fields{}
 	for _, name := range differing(e.statedAt(from), right) {
 		named[name] = right[name]
 	}
-	if len(named) > 0 {
-		at := time.Unix(0, max(now(), e.scheduled())).Truncate(time.Second).Add(time.Minute).UnixNano()
-		draft, err := e.draftCorrection(byCommand, copied, named, at)
+	e.truth = recorded
+	for len(named) > 0 {
+		draft, err := e.draftCorrection(byCommand, copied, named, e.afterScheduled())
 		if e.refused(err, now()) {
 			e.ended = true
 			return
 		}
-		e.budget = math.MaxInt
-		_, err = e.desk.SubmitAll(e.TB.Context(), e.sign(draft), false)
-		e.must(err)
+		if err = e.submitAll(e.sign(draft)); !e.doubtFirst(err, e.truth.corrected(copied, named)) {
+			e.must(err)
+			break
+		}
 	}
-	e.truth = want
+	e.truth = e.truth.corrected(copied, named)
 	e.checkLedger()
 }
 
