@@ -371,7 +371,9 @@ func (l *line) keys(m *statement.Meter, made func(string) (crypto.PublicKey, ide
 	} else if m.Public, err = public(key.Key); err != nil {
 		l.fault("public-key", "%v", err)
 	}
-	if text := l.text("tls-spki"); text != "" && text != "none" {
+	if text := l.text("tls-spki"); text == "none" {
+		m.TLS = identity.SPKI{}
+	} else if text != "" {
 		spki, err := digest.ParseTyped(text)
 		if err != nil {
 			l.fault("tls-spki", "%v", err)

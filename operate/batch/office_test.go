@@ -149,6 +149,8 @@ func TestWhatIsHardlyMeantIsAsked(t *testing.T) {
 				ValidUntilUnixNano: until.UnixNano()}}
 	}
 	year := now.AddDate(1, 0, 0)
+	halfPlaced := n.MeterRegistration("e", statetest.Key("e"))
+	halfPlaced.Site.LongitudeE7 = 0
 	register := &Known{Meters: map[string]*ledgerv1.ListedMeter{
 		"a": {Seal: "1", Site: &recordv1.Site{Name: "km 1"}, Verification: &recordv1.Verification{Certificate: "2025/1"}},
 		"b": {Site: &recordv1.Site{Name: "km 2"}, Verification: &recordv1.Verification{Certificate: "2025/2"}},
@@ -168,6 +170,7 @@ func TestWhatIsHardlyMeantIsAsked(t *testing.T) {
 		"its own again":            {[]proto.Message{verified("a", "2025/1", now, year)}, ""},
 		"the word for none":        {[]proto.Message{verified("b", "simulated", now, year)}, ""},
 		"a suspension in 2072":     {[]proto.Message{&recordv1.MeterStatus{Header: n.Header("meter/a"), MeterId: "a", Action: 1, EffectiveAtUnixNano: now.AddDate(46, 0, 0).UnixNano()}}, "odd-dates"},
+		"only a latitude":          {[]proto.Message{halfPlaced}, "odd-numbers"},
 		"a registration, no place": {[]proto.Message{withoutSite(n.MeterRegistration("d", statetest.Key("d")))}, "unseen"},
 	} {
 		questions, err := draft(t, c.messages...).Questions(register, now, "simulated")

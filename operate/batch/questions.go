@@ -80,6 +80,7 @@ func (b Batch) Questions(known *Known, now time.Time, noCertificate ...string) (
 		}
 		asked := append(statement.OddTimes(m, now), known.OddParameters(m, schemas)...)
 		asked = append(asked, oddTLSKey(m)...)
+		asked = append(asked, oddPosition(m)...)
 		if c := certifiedBy(m, before); c != nil && c.certificate != "" && !slices.Contains(noCertificate, c.certificate) {
 			asked = append(asked, c.seen()...)
 			asked = append(asked, c.shared(first, recorded)...)
@@ -143,6 +144,21 @@ func (c *certified) seen() []statement.Question {
 	return []statement.Question{{Answer: statement.Unseen, Text: fmt.Sprintf("certificate %q is for an instrument "+
 		"whose %s is not known here: have you seen the certificate yourself?",
 		c.certificate, strings.Join(missing, " and "))}}
+}
+
+// oddPosition returns a question if a statement gives a meter only one of its two coordinates.
+func oddPosition(m proto.Message) []statement.Question {
+	sited, ok := m.(interface{ GetSite() *recordv1.Site })
+	if !ok {
+		return nil
+	}
+	hasLatitude := sited.GetSite().GetLatitudeE7() != 0
+	hasLongitude := sited.GetSite().GetLongitudeE7() != 0
+	if hasLatitude == hasLongitude {
+		return nil
+	}
+	return []statement.Question{{Answer: statement.OddNumbers,
+		Text: "one of the site's coordinates is 0: is the meter really on the equator or the prime meridian?"}}
 }
 
 // MetersOf returns the meters that statements are about, and the verification certificates that they give, except

@@ -534,7 +534,7 @@ func (l *line) compare(m *ledgerv1.ListedMeter, change string) {
 
 // thousands matches numbers such as "2.500", whose separator marks thousands or decimals depending on the
 // locale. A second separator or an exponent removes the ambiguity.
-var thousands = regexp.MustCompile(`^[-+]?[1-9]\d{0,2}[.,]\d{3}([^\d.,eE].*|[eE][^-+\d].*)?$`)
+var thousands = regexp.MustCompile(`^[-+−]?[1-9]\d{0,2}[.,]\d{3}([^\d.,eE].*|[eE][^-+\d].*)?$`)
 
 // quantity returns a cell in the syntax of module parameters: a number with a decimal point, followed by a unit. The
 // unit defaults to that of the column, and then to the given unit.

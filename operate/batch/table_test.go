@@ -1,9 +1,13 @@
 package batch
 
 import (
+	"crypto"
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
 func read(text string, wanted, ignore []string, all map[string]string) ([]*line, error) {
@@ -61,6 +65,7 @@ func TestTablesSayAllThatIsWrong(t *testing.T) {
 func TestNumbersThatCanBeTwoAreRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		"2500": "2500 mm", "2,5 m": "2.5 m", "2.5": "2.5 mm", "2.500": "", "2,500": "", "2.500 m": "", "0.125": "0.125 mm",
+		"−2.500": "", "-2.500": "",
 		"2,010.5": "2.010.5 mm", "2.000E+03": "2.000E+03 mm", "2.500 eV": "", // refused later, as they stand
 	} {
 		var faults FaultsError
@@ -106,4 +111,15 @@ func FuzzTable(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestNoTLSKeyOverridesAGeneratedOne(t *testing.T) {
+	generated := func(string) (crypto.PublicKey, identity.SPKI, error) { return nil, identity.SPKI{1}, nil }
+	for text, want := range map[string]identity.SPKI{"": {1}, "none": {}} {
+		l := &line{row: 1, cells: map[string]cell{"tls-spki": {text: text, column: 1}}, faults: new(FaultsError)}
+		var m statement.Meter
+		if !l.keys(&m, generated) || m.TLS != want {
+			t.Errorf("%q gives the TLS key %x, want %x", text, m.TLS, want)
+		}
+	}
 }

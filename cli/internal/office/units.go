@@ -104,7 +104,7 @@ var bareNumber = regexp.MustCompile(`^[-+]?[\d.,]+([eE][-+]?\d+)?$`)
 
 // withUnit returns the text of a parameter's field. A number without a unit gets the one in the label, or a fault.
 func (s *submission) withUnit(f field) string {
-	value := strings.Replace(s.text(f.Name), "−", "-", 1) // so that the check for thousands sees the number
+	value := strings.Replace(s.text(f.Name), "−", "-", 1) // bareNumber has only the ASCII sign
 	unit := f.parameter.Unit
 	if unit == "1" || unit == schema.Bits || !bareNumber.MatchString(value) {
 		return value
