@@ -65,6 +65,7 @@ const noRow = -1
 // counter, which is the order of their import.
 func Read(rows []Row) *History {
 	items := currentItems(rows)
+	items = joinPeriodicReadings(items)
 	markPerSessionRegisters(items)
 	items = sortAsSigned(items)
 	markCopies(items)
