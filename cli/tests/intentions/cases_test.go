@@ -79,6 +79,12 @@ var cases = map[string]func(e *examiner){
 		e.doubt(2, false)
 		e.correct(byCommand, 2, fields{"rate": "2000"}, 0)
 	},
+	"two corrections to a value that was never doubted do not extend the doubt": func(e *examiner) {
+		e.doubt(1, true)
+		e.change(byCommand, fields{"channel_spacing": "2.75 m"}, 0)
+		e.correct(byCommand, 1, fields{"channel_spacing": "2.5 m"}, 0)
+		e.correct(byCommand, 2, fields{"channel_spacing": "2.5 m"}, 0)
+	},
 	"a cancelled repair ends no doubt": func(e *examiner) {
 		e.doubt(1, true)
 		e.change(byCommand, fields{"channel_spacing": "2.5 m"}, now()+int64(time.Hour))

@@ -77,6 +77,8 @@ type period struct {
 	fields    fields
 	newSeal   string // from a later re-verification, which overrides the statement's seal
 	doubts    []raised
+	// replaced is the period before it, as it was at this change or at a later doubt. It has the doubted values.
+	replaced *period
 }
 
 // copies reports whether p changes nothing on which a value depends.
@@ -179,6 +181,7 @@ func (t timeline) changesValues(statement uint64) bool {
 func (t timeline) changed(statement uint64, from int64, named fields, ended ...string) timeline {
 	last := t.last()
 	next := period{from: from, statement: statement, fields: last.values().with(named), doubts: slices.Clone(last.doubts)}
+	next.replaced = &last
 	if !next.copies(last) {
 		next.doubts = slices.DeleteFunc(next.doubts, func(d raised) bool {
 			return d.statement != 0 && slices.Contains(ended, d.reason)
@@ -204,10 +207,12 @@ func (t timeline) rejoined(before timeline) timeline {
 	for i := 1; i < len(t); i++ {
 		previous := t[i-1]
 		wasChange := t[i].statement != previous.statement && before.changesValues(t[i].statement)
+		replaced := t[i].replaced
+		doubtedValues := replaced == nil || replaced.statement != previous.statement || t[i].copies(*replaced)
 		switch {
 		case !t[i].copies(previous):
 			passed = nil
-		case wasChange && previous.copies(before.of(previous.statement)):
+		case wasChange && doubtedValues && previous.copies(before.of(previous.statement)):
 			passed = previous.doubtsAbout(previous.statement)
 		}
 		t[i].doubts = slices.Concat(t[i].doubts, slices.DeleteFunc(slices.Clone(passed), t[i].includes))
@@ -237,6 +242,9 @@ func (t timeline) doubted(d raised, seen timeline) timeline {
 	covered := false
 	for i, p := range t {
 		stillChanges := t.changesValues(p.statement) || p.copies(seen.of(p.statement))
+		if covered && d.statement != 0 {
+			t[i].replaced = new(t[i-1])
+		}
 		if d.statement == 0 || p.statement == d.statement {
 			covered = true
 		} else if seen.changesValues(p.statement) && stillChanges {

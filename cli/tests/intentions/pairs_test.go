@@ -134,6 +134,8 @@ type colleague struct {
 	copied uint64
 	// remedies are the doubts that the colleague raised because a failure asked for them.
 	remedies []raised
+	// preconditions are those that had to be recorded before the colleague's correction.
+	preconditions []raised
 }
 
 // errStopped ends a colleague's work after the test has failed.
@@ -304,7 +306,9 @@ func (c *colleague) followRemedies(failure error, overtaken bool) {
 		i.doubt.by = i.signers
 		c.restated = append(c.restated, i.doubt.reason)
 		c.carryOut(i)
-		if i.kind != toLift {
+		if strings.Contains(text, "first record") {
+			c.preconditions = append(c.preconditions, i.doubt)
+		} else if i.kind != toLift {
 			c.remedies = append(c.remedies, i.doubt)
 		}
 	}
@@ -330,13 +334,13 @@ func (e *examiner) together(a, b *intention, next schedule) {
 
 	remedies := slices.Concat(first.remedies, second.remedies)
 	if copied := max(first.copied, second.copied); copied != 0 {
-		e.repairCopy(copied, a, b, remedies)
+		e.repairCopy(copied, a, b, slices.Concat(first.preconditions, second.preconditions, remedies))
 		return
 	}
 	results, all := e.truth.outcomes(a.act, b.act)
 	var mismatches []error
 	for _, result := range results {
-		result = e.remedied(result, remedies)
+		result = e.remedied(second.withPreconditions(first.withPreconditions(result)), remedies)
 		if err := e.compare(result); err != nil {
 			mismatches = append(mismatches, err)
 		} else {
@@ -346,6 +350,14 @@ func (e *examiner) together(a, b *intention, next schedule) {
 	if len(mismatches) == len(results) || all && len(mismatches) > 0 {
 		e.TB.Fatalf("%s and %s: %v", a.kind, b.kind, errors.Join(mismatches...))
 	}
+}
+
+// withPreconditions returns a timeline with the doubts that the colleague raised about the uncorrected values.
+func (c *colleague) withPreconditions(t timeline) timeline {
+	for _, d := range c.preconditions {
+		t = t.doubted(d, c.other.effect(c.truth))
+	}
+	return t
 }
 
 // remedied returns a timeline with the doubts that remedies asked for. They count like any other signed doubt.
