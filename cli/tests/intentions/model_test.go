@@ -220,13 +220,14 @@ func (t timeline) rejoined(before timeline) timeline {
 	return t
 }
 
-// sameMistake returns the other statements that have a wrong value of a statement, in an unbroken run around it.
+// sameMistake returns the other statements that have a wrong value of a statement, in an unbroken run around it. A
+// new seal breaks the run of the old one.
 func (t timeline) sameMistake(statement uint64, named fields) (others []uint64) {
 	at := t.index(statement)
 	for name, right := range named {
 		wrong := t[at].fields[name]
 		for _, step := range []int{-1, 1} {
-			for i := at; wrong != right && 0 <= i && i < len(t) && t[i].fields[name] == wrong; i += step {
+			for i := at; wrong != right && 0 <= i && i < len(t) && t[i].values()[name] == wrong; i += step {
 				others = append(others, t[i].statement)
 			}
 		}
