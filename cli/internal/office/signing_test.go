@@ -105,7 +105,8 @@ func TestCorrectionOfAParameterIsOneFile(t *testing.T) {
 	e.do("not registered", form, "meter=unknown", "spacing=2500", "reason=x")
 	e.do(preselected, form, "meter=mistyped", "spacing=2500", "reason=x")
 	e.do("Choose one of the options", form, "meter=mistyped", "statement=3", "spacing=2500", "reason=x")
-	review := e.do("statement 1 has the same channel_spacing", form, "meter=mistyped", "statement=2", "spacing=2500", "reason=tape")
+	review := e.do("statement 1 has the same channel_spacing", form, "meter=mistyped", "statement=2", "spacing=2500",
+		"reason=tape")
 	e.do("Signed", review.path, "action=sign", "key=0", "hold=on")
 
 	b, err := batch.Read(e.inboxFiles()[0])

@@ -192,8 +192,8 @@ func (s *summariser) doubtedAgain(id string, r *revision) (phrases []Phrase) {
 	return phrases
 }
 
-// correctedIn lists the values of a version that a revision replaces. The list is empty for a carrier, and for a version
-// that the revision cancels.
+// correctedIn lists the values of a version that a revision replaces. The list is empty for a carrier, and for a
+// version that the revision cancels.
 func (s *summariser) correctedIn(r *revision, v *timeline.Version) []Phrase {
 	after := r.after.Numbered(v.Number)
 	if v.Carrier || after == nil || after.Values.Statement == v.Values.Statement {
