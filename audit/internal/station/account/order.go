@@ -187,10 +187,19 @@ func newLinker(items []*item) *linker {
 		l.byFirstPage[it.FirstPage()] = append(l.byFirstPage[it.FirstPage()], it)
 		l.byLastPage[it.LastPage()] = append(l.byLastPage[it.LastPage()], it)
 		if total := it.Total(); it.IsValid() && total.Begin > 0 && total.rise() > 0 {
-			l.sessionsFrom[total.Begin] = it
+			l.addSession(it)
 		}
 	}
 	return l
+}
+
+// addSession adds a session to sessionsFrom. Of several with the same begin, it keeps the one with the lowest end,
+// which fits between two items if any of them does.
+func (l *linker) addSession(session *item) {
+	total := session.Total()
+	if other := l.sessionsFrom[total.Begin]; other == nil || total.End < other.Total().End {
+		l.sessionsFrom[total.Begin] = session
+	}
 }
 
 // latestTimes returns, for each item that shares no page number with another, the latest time of that item and of the

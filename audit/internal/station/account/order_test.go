@@ -198,3 +198,24 @@ func TestTimesAfterAnotherRestartDoNotJoinPagesAgainstTheClock(t *testing.T) {
 		})
 	}
 }
+
+// After a restart, session T1 is signed again as T2, with a higher end. The next page has an unset clock, and begins
+// where T1 ended. The copy must not hide that T1 is between that page and the T2 from before the restart.
+func TestADifferingCopyDoesNotHideTheSessionBetweenTwoPages(t *testing.T) {
+	unset := row(3, 3600, stateU)
+	unset.setTotal(Register{Code: ocmf2.Unnamed, Begin: 40, End: 50})
+	history := Read([]Row{
+		onDay(1, 0, stateS, 10, 20), onDay(2, 1, stateS, 20, 30),
+		onDay(1, 5, stateS, 30, 40), onDay(2, 5, stateS, 30, 41), unset, onDay(4, 9, stateS, 50, 60),
+	})
+	var order []int
+	for _, s := range history.Sessions {
+		order = append(order, s.Row)
+	}
+	if want := []int{0, 1, 2, 4, 5}; !slices.Equal(order, want) {
+		t.Errorf("the sessions have the rows %v, want %v", order, want)
+	}
+	if hasFaultOnDay(history, 2) || !hasFaultOnDay(history, 5) {
+		t.Errorf("the findings are %v, want faults only from the copy on", history.Findings)
+	}
+}
