@@ -79,7 +79,8 @@ func visibleAt(st receipt.Stated, unixNano int64) bool {
 	return st.BlockTimeUnixNano != 0 && st.BlockTimeUnixNano+maxReaderLag < unixNano
 }
 
-// versionsFor returns the true values that the author of a draft may have started from, and today's.
+// versionsFor returns the true values that the author of a draft may have started from, the newest first, and
+// today's.
 func (a *Again) versionsFor(m *recordv1.MeterParameters, h *recordv1.StatementHeader,
 	meter *statev1.Meter) (ancestors []*claim.Parameters, recorded *claim.Parameters, _ error) {
 	if slices.ContainsFunc(meter.GetParameters(), func(v *statev1.Version) bool {
@@ -98,7 +99,7 @@ func (a *Again) versionsFor(m *recordv1.MeterParameters, h *recordv1.StatementHe
 		return nil, nil, errNoAncestor
 	}
 
-	for n := l.least; n <= l.most; n++ {
+	for n := l.most; n >= l.least; n-- {
 		ancestor, err := finalValues(then, l.stated[:n])
 		if err != nil {
 			return nil, nil, err

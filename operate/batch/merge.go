@@ -46,8 +46,8 @@ type side = *recordv1.MeterParameters
 
 // A merge combines a draft with the recorded values.
 type merge struct {
-	// ancestors are the values that the drafter started from. If there are several candidates, a field counts as
-	// unchanged only if it is so for all of them.
+	// ancestors are the values that the drafter started from. If there are several candidates, the likeliest is
+	// first, and a field counts as unchanged only if it is so for all of them.
 	ancestors         []side
 	recorded, drafted side
 	modules           []typeapproval.Module

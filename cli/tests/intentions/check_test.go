@@ -88,7 +88,7 @@ func (e *examiner) checkMerge(refusal error, ancestor, recorded, named fields) {
 func (e *examiner) checkAdvice(refusal error, number uint64) {
 	text, remedies := remedy.Split(refusal)
 	advice := correctionCommand.FindStringSubmatch(fmt.Sprint(text, remedies))
-	if advice == nil || advice[1] != fmt.Sprint(number) {
+	if len(advice) == 0 || advice[1] != fmt.Sprint(number) {
 		e.TB.Fatalf("the refusal does not advise to correct statement %d: %v", number, refusal)
 	}
 }

@@ -226,8 +226,9 @@ func (t timeline) sameMistake(statement uint64, named fields) (others []uint64) 
 	at := t.index(statement)
 	for name, right := range named {
 		wrong := t[at].fields[name]
+		has := func(p period) bool { return p.fields[name] == wrong && p.values()[name] == wrong }
 		for _, step := range []int{-1, 1} {
-			for i := at; wrong != right && 0 <= i && i < len(t) && t[i].values()[name] == wrong; i += step {
+			for i := at; wrong != right && 0 <= i && i < len(t) && has(t[i]); i += step {
 				others = append(others, t[i].statement)
 			}
 		}

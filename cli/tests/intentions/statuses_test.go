@@ -25,9 +25,9 @@ func (e *examiner) draftStatus(kind string) (*drafting.Draft, error) {
 	change := map[string]string{toSuspend: "suspend", toResume: "resume", toVerify: "verified"}[kind]
 	s := drafting.MeterStatus{Meter: meterID, Change: change, Reason: e.raise(doubt{}).reason}
 	if kind == toVerify {
-		days := time.Duration(300 - len(e.statuses))
+		days := 300 - len(e.statuses)
 		s.Certificate = drafting.Certificate{Number: s.Reason, FromUnixNano: now(),
-			UntilUnixNano: now() + int64(days*24*time.Hour)}
+			UntilUnixNano: now() + int64(days)*int64(24*time.Hour)}
 	}
 	return e.desk.DraftMeterStatus(e.TB.Context(), s)
 }
