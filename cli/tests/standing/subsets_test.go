@@ -136,7 +136,9 @@ func resultOf(a *receipt.Assessment, s *receipt.Summary) result {
 // agreeExactly requires the wanted answer. Only a bundle has the raw vector that a recalculation needs.
 func (s *served) agreeExactly(verifier string, f *selection, got result, want answer) {
 	s.TB.Helper()
-	if want.use == "recalculated" && got.use == "none" && f.has("receipt") && slices.Contains(got.missing, "bundle") {
+	recalculatedUncertainty := want.outcome == "corrected" && want.uncertain
+	needsRecalculation := want.use == "recalculated" || recalculatedUncertainty
+	if needsRecalculation && got.use == "none" && f.has("receipt") && slices.Contains(got.missing, "bundle") {
 		want = want.withoutValue()
 	}
 	s.agree(verifier+" "+f.name, f.measurement, got.answer, want)
