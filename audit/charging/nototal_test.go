@@ -75,3 +75,29 @@ func TestWrongPairsWithAnUnsetClockMakeTheBillIncomplete(t *testing.T) {
 		newRestartingWorld(t, rng, true).check(rng, true)
 	}
 }
+
+// A session never ends, and its fragment includes the next reading, whose register is back at zero.
+func TestAPeriodicReadingOfASessionWithoutAnEndIsRecordedOnce(t *testing.T) {
+	w := &world{t: t, perSession: true}
+	m := &importer{t: t, key: key(t), version: 2}
+	w.twoPages(1, month(0))
+	w.now += day
+	w.session = 0
+	w.sign(w.reading("B", "G"))
+	w.charge(100)
+	periodic := w.sign(w.reading("C", "G"))
+	w.charge(100)
+	w.session = 0
+	w.sign(w.reading("", "G"))
+	for _, at := range []int64{month(0) + 2*day, month(1) + day, month(2) + day} {
+		w.twoPages(w.page, at)
+	}
+	m.take(w.records...)
+
+	if again := m.take(periodic); len(again.Import)+len(again.Waiting) > 0 {
+		t.Errorf("%d measurements are imported again, and %d records wait", len(again.Import), len(again.Waiting))
+	}
+	if b := m.bill(month(1), month(2)); !b.Complete {
+		t.Errorf("the bill of a later month is incomplete:\n%s", b)
+	}
+}

@@ -424,5 +424,10 @@ func (p *page) isIntermediateReadingOf(e *account.Entry) bool {
 	if !p.sharesRegisterWith(e) || e.IsRefusedSession() {
 		return true
 	}
+	// A session without an end can include the next reading between sessions, whose register may be back at zero.
+	endsAtZero := e.Code == ocmf2.Incomplete && e.Import().End == 0
+	if endsAtZero && timesUsable && p.EndedAt() < e.EndedAt() {
+		return true
+	}
 	return e.Import().Begin <= p.Import().End && p.Import().End <= e.Import().End
 }
