@@ -241,6 +241,9 @@ func (c *colleague) draftAnew(i *intention) {
 	}
 	i.last = draft
 	i.ancestor = nil
+	if i.kind == toLift { // preparing the other intention may have extended a doubt to this statement
+		i.signers |= c.truth.of(i.statement).doubters(i.statement)
+	}
 	if !i.informed {
 		i.ancestor = c.truth.last().values()
 	} else if i.kind == toLift {
