@@ -49,6 +49,8 @@ type Again struct {
 	replaced map[string][]byte // digests of the new statements, by those of the old ones
 	current  digest.Digest     // of the statement that is being redrafted
 	modules  []typeapproval.Module
+	// right has the parameters that the file's corrections name. Nothing was recorded that they could be merged with.
+	right map[digest.Digest]bool
 }
 
 // The reasons to leave a statement out of a redraft.
@@ -122,6 +124,7 @@ func (a *Again) checkCorrections(b Batch) error {
 	if b.IsSequence() {
 		return errCorrectAgain(b)
 	}
+	a.right = make(map[digest.Digest]bool)
 	byDigest := make(map[string]*envelope.Envelope)
 	for _, e := range b {
 		byDigest[e.Digest().String()] = e
@@ -139,6 +142,7 @@ func (a *Again) checkCorrections(b Batch) error {
 				if err := a.checkUnchanged(b, m, right); err != nil {
 					return err
 				}
+				a.right[right.Digest()] = true
 			}
 		}
 	}
@@ -361,6 +365,9 @@ func (a *Again) parameters(m *recordv1.MeterParameters, subject string, old *rec
 
 // merge gives a draft the changes that were recorded since it was made.
 func (a *Again) merge(m *recordv1.MeterParameters, old *recordv1.StatementHeader, meter *statev1.Meter) error {
+	if a.right[a.current] {
+		return nil
+	}
 	if _, err := record.Digest32("algorithm", m.GetAlgorithm()); err != nil {
 		return err
 	}

@@ -42,6 +42,18 @@ var cases = map[string]func(e *examiner){
 		e.reseal()
 		e.correct(byCommand, 1, fields{"lane": "2"}, 0)
 	},
+	"a correction just after a cancellation can be redrafted": func(e *examiner) {
+		e.change(byCommand, fields{"site": "school"}, now()+int64(time.Hour))
+		e.cancel(2)
+		e.script = true
+		draft, err := e.draftCorrection(byCommand, 1, fields{"site": "motorway"}, 0)
+		e.must(err)
+		e.wait(time.Second)
+		e.measure()
+		again, err := e.redraft(draft)
+		e.must(err)
+		e.must(e.submit(again, e.truth.corrected(1, fields{"site": "motorway"})))
+	},
 	"a doubt survives a correction": func(e *examiner) {
 		e.doubt(1, true)
 		e.correct(byCommand, 1, fields{"lane": "2"}, 0)
