@@ -165,8 +165,9 @@ func (c *colleague) decide(i *intention) {
 	c.pause()
 	c.hurried = 1
 	i.informed = c.other.recorded > 0
-	i.halfInformed = i.kind == toDoubtStatement && i.informed && !c.other.finished
 	i.known = uint64(len(c.meter().GetStatements()))
+	seesChange := c.other.kind == toChange && i.known > c.other.known // its version is the last statement of its file
+	i.halfInformed = i.kind == toDoubtStatement && i.informed && !c.other.finished && !seesChange
 }
 
 // maxFailures bounds how often one colleague may have to follow a remedy.
