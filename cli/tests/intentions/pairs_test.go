@@ -46,8 +46,9 @@ func unchanged(t timeline) timeline { return t }
 
 // conflictsWith reports whether another intention may leave nothing to do, or make this one impossible.
 func (i *intention) conflictsWith(other *intention) bool {
+	mayLift := slices.Contains([]string{toLift, toCorrect, toChange}, other.kind) // perhaps as a remedy
 	return i.kind == other.kind && i.statement == other.statement ||
-		i.kind == toLift && (other.kind == toLift || other.kind == toCorrect) || // both may follow the same remedy
+		i.kind == toLift && mayLift ||
 		i.kind == toCorrect && other.kind == toCancel && i.statement == other.statement ||
 		i.kind == toCancel && other.kind == toCorrect ||
 		i.kind == toVerify && other.kind == toReseal // which may begin in the same second
