@@ -203,7 +203,7 @@ func mistakes(random *rand.Rand) []mistake {
 // topics matches each question and warning, in the wording of the terminal and in that of the office.
 var topics = regexp.MustCompile(`no national table \S+|does not measure|is not stated|sample period is only|` +
 	`permissible error|more than 20 years|also given|more than a year|is not known here|refuses every recording|` +
-	`(omits|not given:) .*|is not given, so`)
+	`coordinates is 0|(omits|not given:) .*|is not given, so`)
 
 // fieldNames makes the office's labels equal to the flags.
 var fieldNames = strings.NewReplacer("--", "", "“", "", "”", "", "number of ", "", "sample ", "", "type approval",
