@@ -60,6 +60,8 @@ func (v *review) form(r *request) *form {
 	if v.redraftable(r) {
 		f.fields = append(f.fields, text("at"))
 	}
+	// Ignores governance, canaries, retention, oversight, AlgorithmStatus, MeterRegistration, MeterStatus,
+	// MeterKeyRollover, MeterReverification, NationalTable, Correction, Doubt: they replace no parameters.
 	setsParameters := func(e *envelope.Envelope) bool { return e.PayloadType == record.TypeMeterParameters }
 	if v.redraftable(r) && slices.ContainsFunc(v.batch, setsParameters) && !v.batch.Corrects() {
 		f.fields = append(f.fields, carryDoubts)

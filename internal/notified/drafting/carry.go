@@ -192,6 +192,8 @@ func (d *Desk) carryAgain(ctx context.Context, ledger *follower.Snapshot, old, d
 		issued[headerOf(m).GetSubject()] = headerOf(m).GetIssuedAtUnixNano()
 	}
 	messages := drafted.Messages()
+	// Default for governance, meters, canaries, retention, oversight, AlgorithmStatus, NationalTable, Correction:
+	// carryDoubts changes only parameters, and passes the other statements on.
 	for _, m := range messages {
 		if doubt, ok := m.(*recordv1.Doubt); ok {
 			doubt.Header.IssuedAtUnixNano = issued[doubt.GetHeader().GetSubject()]
