@@ -181,7 +181,7 @@ func noEnergyBetween(a, b *Entry) bool {
 	return !exports || unchanged(a.Export(), b.Export())
 }
 
-// reportCopy reports a session that repeats energy of an earlier one, and is therefore not billed. next is nil at
+// reportCopy reports a session that repeats energy of another one, and is therefore not billed. next is nil at
 // the end of the history.
 func (c *checker) reportCopy(it, next *item) {
 	original := it.copyOf
@@ -199,6 +199,8 @@ func (c *checker) reportCopy(it, next *item) {
 		// The original may pair pages from both sides of a restart, and then contains other sessions.
 		f.extendTo(original.estimatedBegin())
 		f.extendTo(it.ownTime())
+		f.Earliest = min(f.Earliest, it.earliestEnd) // the item may precede the original
+		f.Latest = max(f.Latest, original.latestEnd)
 		if next != nil && !it.SameBegin(&original.Entry) {
 			f.extendTo(next.latestBegin()) // the original may follow the item, and a reset of the register
 		}

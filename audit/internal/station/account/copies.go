@@ -1,11 +1,12 @@
 package account
 
 import (
+	"cmp"
 	"slices"
 	"sort"
 )
 
-// markCopies sets copyOf in each valid session that repeats energy of an earlier one, so that no energy is billed
+// markCopies sets copyOf in each valid session that repeats energy of another one, so that no energy is billed
 // twice. It compares a session with three originals: the latest that has the same begin reading, the latest of all,
 // and one that may join records from both sides of a restart. The items are in the station's order.
 func markCopies(items []*item) {
@@ -35,6 +36,33 @@ func markCopies(items []*item) {
 			counted.add(it)
 		}
 	}
+	markEnclosed(sessions)
+}
+
+// markEnclosed sets copyOf in the sessions that are inside the running total of another one, if one of them also ends
+// within its times. It ignores the order, which a wrong clock can make look like a reset. It modifies its argument.
+func markEnclosed(sessions []*item) {
+	sessions = slices.DeleteFunc(sessions, func(it *item) bool { return it.copyOf != nil || !it.Total().Present() })
+	slices.SortStableFunc(sessions, func(a, b *item) int { return cmp.Compare(a.Total().Begin, b.Total().Begin) })
+	for i, outer := range sessions {
+		end := i + 1
+		for end < len(sessions) && sessions[end].isInside(outer) {
+			end++
+		}
+		inner := sessions[i+1 : end]
+		if outer.copyOf != nil || !slices.ContainsFunc(inner, outer.spansEndOf) {
+			continue
+		}
+		for _, it := range inner {
+			it.copyOf = outer
+		}
+	}
+}
+
+// spansEndOf reports whether other ends between the item's first and last reading, by their own times.
+func (it *item) spansEndOf(other *item) bool {
+	begin := it.Begin().Time
+	return begin != 0 && begin < other.End().Time && other.End().Time < it.End().Time
 }
 
 // A beginReading identifies a session in all records that repeat its begin.

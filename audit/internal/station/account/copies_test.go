@@ -43,6 +43,39 @@ func TestASessionAcrossARestartIsNotBilledWithThoseInsideIt(t *testing.T) {
 	}
 }
 
+// T5 to T6 joins records from both sides of a restart, and contains T1 to T2. A clock that is ahead makes T3, from
+// before the restart, seem to follow T2. The inner session then comes first, and the register seems to have been reset.
+func TestASessionAcrossARestartIsNotBilledWithEarlierOnesInsideIt(t *testing.T) {
+	for name, clock := range map[string]int64{"synchronised": stateSynchronised, "unchecked": stateI} {
+		t.Run(name, func(t *testing.T) {
+			inner := twoRecords(1, 110, 120)
+			ahead := twoRecords(3, 90, 100)
+			ahead.Values[ocmf2.ValueBegunAt] += 3600 * 1000
+			ahead.Values[ocmf2.ValueEndedAt] += 3600 * 1000
+			joined := twoRecords(5, 100, 140)
+			setClock(&inner, stateI)
+			setClock(&ahead, stateI)
+			setClock(&joined, clock)
+
+			history := Read([]Row{inner, ahead, joined})
+			if billed := billedEnergy(history); billed != 50 {
+				t.Errorf("%d mWh are billed, and the register counted 50", billed)
+			}
+			for _, s := range history.Sessions {
+				concerns := func(f Finding) bool { return f.Kind == Fault && f.Earliest <= s.At && s.At <= f.Latest }
+				if s.Pages != ahead.Pages() && !slices.ContainsFunc(history.Findings, concerns) {
+					t.Errorf("no fault concerns the period of %s", s.Pages)
+				}
+			}
+		})
+	}
+}
+
+func setClock(row *Row, state int64) {
+	row.Values[ocmf2.ValueBegunClock] = state
+	row.Values[ocmf2.ValueEndedClock] = state
+}
+
 // aroundAReset returns 2n sessions, one an hour by an unchecked clock. After n of them, the register is reset and the
 // page number changes by pageStep. The sessions differ in size, so that the totals of some contain those of others.
 func aroundAReset(n, pageStep int64) (rows []Row, energy int64) {
@@ -56,8 +89,7 @@ func aroundAReset(n, pageStep int64) (rows []Row, energy int64) {
 		row := twoRecords(page, total, total+amount)
 		row.Values[ocmf2.ValueBegunAt] = start + 3600*i
 		row.Values[ocmf2.ValueEndedAt] = start + 3600*i + 1800
-		row.Values[ocmf2.ValueBegunClock] = stateI
-		row.Values[ocmf2.ValueEndedClock] = stateI
+		setClock(&row, stateI)
 		rows = append(rows, row)
 		page += 2
 		total += amount

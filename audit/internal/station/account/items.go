@@ -25,7 +25,7 @@ type item struct {
 	run        int   // the index of its run of consecutive pages
 	filled     bool  // a filler accounts for its inner pages
 	perSession bool  // its import register restarts with each session
-	copyOf     *item // an earlier session whose energy it repeats, in whole or in part
+	copyOf     *item // another session whose energy it repeats, in whole or in part
 
 	// The remaining fields are set by assignTimes.
 	earliestBegin          int64 // the item had not begun before this time
