@@ -244,8 +244,24 @@ func (l *linker) closestSuccessor(a *item) *item {
 // hasCloserRival reports whether another unlinked item with the same last page as a is closer to successor.
 func (l *linker) hasCloserRival(a, successor *item) bool {
 	return slices.ContainsFunc(l.byLastPage[a.LastPage()], func(rival *item) bool {
-		return l.next[rival] == nil && distance(rival, successor).Less(distance(a, successor))
+		return l.next[rival] == nil && l.isCloser(rival, a, successor)
 	})
+}
+
+// isCloser reports whether successor follows rival more closely than it follows a. A session that raises the running
+// total follows all readings of that total, so the later of two is closer, whatever the session's own clock shows.
+func (l *linker) isCloser(rival, a, successor *item) bool {
+	total := successor.Total()
+	bothPrecede := !l.wasReset && total.Begin > 0 && total.rise() > 0 &&
+		a.End().Total == total.Begin && rival.End().Total == total.Begin
+	switch {
+	case bothPrecede && rival.End().IsProvenLater(a.End()):
+		return true
+	case bothPrecede && a.End().IsProvenLater(rival.End()):
+		return false
+	default:
+		return distance(rival, successor).Less(distance(a, successor))
+	}
 }
 
 // mayFollow reports whether b, which has the next page number, can have been signed directly after a.
