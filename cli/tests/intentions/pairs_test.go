@@ -255,14 +255,16 @@ func (c *colleague) draftAnew(i *intention) {
 		return
 	}
 
-	// A doubt that is partly lifted must end wholly. The other examiner may have recorded the rest.
+	// A doubt that is partly lifted must end wholly. The other examiner may have recorded the rest, or a separate doubt
+	// that keeps it.
 	if i.kind != toLift || i.recorded == 0 {
 		i.effect = unchanged
 	}
 	forestalled := c.other.recorded > 0 && i.conflictsWith(c.other)
 	uncancellable := i.kind == toCancel && c.mayRefuseCancellation(err)
 	needless := i.kind == toResume && c.other.kind == toSuspend // which ends the earlier suspension itself
-	if forestalled || uncancellable || needless {
+	restIsKept := i.kind == toLift && i.recorded > 0 && c.other.kind == toDoubtStatement && c.other.recorded > 0
+	if forestalled || uncancellable || needless || restIsKept {
 		c.log("  %s gives up: %v", c.name, err)
 		c.seen["pair: conflict"]++
 	} else {
