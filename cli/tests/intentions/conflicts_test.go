@@ -299,3 +299,32 @@ func TestConflicts(t *testing.T) {
 		t.Run(name, func(t *testing.T) { withSecondVersion(t, 0, run) })
 	}
 }
+
+// The clock is past the second doubt, but the replica that the drafter reads is not. The doubt that the draft carries
+// has the same periods, and lacks the second reason.
+func TestADraftIsNoNewerThanItsReplica(t *testing.T) {
+	lane := fields{"lane": "2"}
+	drafts := map[string]func(e *examiner, way string) (*drafting.Draft, error){
+		toChange:  func(e *examiner, way string) (*drafting.Draft, error) { return e.draftChange(way, lane, 0) },
+		toCorrect: func(e *examiner, way string) (*drafting.Draft, error) { return e.draftCorrection(way, 2, lane, 0) },
+	}
+	for kind, draft := range drafts {
+		for _, way := range []string{byCommand, byForm} {
+			t.Run(kind+" by "+way, func(t *testing.T) {
+				withSecondVersion(t, 0, func(e *examiner) {
+					e.doubt(2, true)
+					before := e.follow()
+					e.wait(time.Minute)
+					e.doubt(2, true)
+					e.wait(time.Minute)
+
+					e.stale = before
+					file := e.held(draft(e, way))
+					e.stale = nil
+					e.wantFailure(e.submitAll(file), "not submitted")
+					e.checkLedger()
+				})
+			})
+		}
+	}
+}

@@ -79,6 +79,7 @@ func (d *Desk) DraftCorrectedRow(ctx context.Context, mistake Mistake, right *ba
 type repair struct {
 	Mistake
 	life     *MeterLife
+	issued   time.Time // the time until which life was read
 	before   *timeline.Timeline
 	named    *timeline.Version // the one that the examiner called wrong
 	right    map[*timeline.Version]*recordv1.MeterParameters
@@ -158,8 +159,12 @@ func newRepair(life *MeterLife, mistake Mistake, now time.Time) (*repair, error)
 		return nil, wrong("statement", "give --statement: the parameters of statement %d are in force, and those of "+
 			"statement %d begin at %s", t.At(now.UnixNano()).Setting, named.Number, notation.Second(named.From))
 	}
-	return &repair{Mistake: mistake, life: life, before: t, named: named, final: parameters.Values(t.Final()),
-		right: map[*timeline.Version]*recordv1.MeterParameters{}}, nil
+	_, issued, err := readUntil(life.Snapshot)
+	if err != nil {
+		return nil, err
+	}
+	return &repair{Mistake: mistake, life: life, issued: issued, before: t, named: named,
+		final: parameters.Values(t.Final()), right: map[*timeline.Version]*recordv1.MeterParameters{}}, nil
 }
 
 // concerns reports whether a version has the mistake: it belongs to the same setting, or an earlier correction gave
@@ -231,6 +236,7 @@ func (r *repair) asNext(values *recordv1.MeterParameters) *recordv1.MeterParamet
 	m.Header = firstHeader(r.life.Snapshot, record.SubjectMeter(r.Meter))
 	m.Header.Sequence = last.GetSequence() + 1
 	m.Header.Predecessor = last.GetDigest()
+	m.Header.IssuedAtUnixNano = r.issued.UnixNano()
 	m.MeterId = r.Meter
 	m.Version = state.NextVersion(r.life.Meter)
 	m.EffectiveAtUnixNano = r.AtUnixNano
