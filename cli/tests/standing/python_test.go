@@ -216,6 +216,7 @@ func (f *finding) result() result {
 	if len(f.Value.Measured) > 0 {
 		r.value = f.Value.Measured[0]
 		r.considered = number(f.Value.Considered.String())
+		r.hasTolerance = f.Value.Considered != ""
 	}
 	return r
 }

@@ -55,6 +55,8 @@ type result struct {
 	answer
 	unknown bool
 	missing []string
+	// hasTolerance is set if there is a considered value. That is 0 for a value below the permissible error.
+	hasTolerance bool
 }
 
 // offline is like want for a verifier that has all files and no replica. Without a register, files can prove only the
@@ -130,7 +132,14 @@ func (s *served) subsetsOf(editions []*edition) (all []*selection) {
 }
 
 func resultOf(a *receipt.Assessment, s *receipt.Summary) result {
-	return result{answer: answerOf(a, s), unknown: a.Applies(receipt.OutcomeUnknown), missing: a.Missing}
+	r := result{answer: answerOf(a, s), unknown: a.Applies(receipt.OutcomeUnknown), missing: a.Missing}
+	switch {
+	case s != nil && a.Use == receipt.CertifiedValue:
+		r.hasTolerance = s.Considered.Considered != ""
+	case s != nil && a.Use == receipt.RecalculatedValue:
+		r.hasTolerance = s.Recalculated.Considered.Considered != ""
+	}
+	return r
 }
 
 // agreeExactly requires the wanted answer. Only a bundle has the raw vector that a recalculation needs.
@@ -162,7 +171,7 @@ func (s *served) agreeOffline(verifier string, f *selection, got result) {
 		if f.certified.use != "none" && f.then.use != "none" {
 			s.agree(what+"; the value was right", f.measurement, sameValue(f.certified) || sameValue(f.then), true)
 		}
-		s.agree(what+"; the tolerance is lost", f.measurement, got.considered == 0 && f.then.considered != 0, false)
+		s.agree(what+"; the tolerance is lost", f.measurement, !got.hasTolerance && f.then.considered != 0, false)
 	}
 	s.agree(what+"; a missing file is named", f.measurement, len(got.missing) > 0, true)
 }
