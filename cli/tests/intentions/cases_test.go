@@ -103,6 +103,31 @@ var cases = map[string]func(e *examiner){
 		e.change(byCommand, fields{"channel_spacing": "2 m"}, now()+int64(2*time.Hour))
 		e.cancel(2)
 	},
+	"a doubt that was carried from a cancelled change does not end with an earlier one": func(e *examiner) {
+		e.doubt(1, true)
+		e.change(byCommand, fields{"lane": "2"}, now()+int64(time.Hour))
+		e.doubt(2, true)
+		e.change(byCommand, fields{"site": "school"}, now()+int64(2*time.Hour))
+		e.cancel(2)
+		e.doubt(1, false)
+		e.doubt(3, false)
+	},
+	"a doubt that was carried through a cancelled change ends with its source": func(e *examiner) {
+		e.doubt(1, true)
+		e.change(byCommand, fields{"lane": "2"}, now()+int64(time.Hour))
+		e.change(byCommand, fields{"site": "school"}, now()+int64(2*time.Hour))
+		e.cancel(2)
+		e.doubt(1, false)
+	},
+	"a later doubt about a cancelled change keeps no doubt that was carried through it": func(e *examiner) {
+		e.desk.CarryDoubts = true
+		e.doubt(1, true)
+		e.change(byCommand, fields{"lane": "2"}, now()+int64(time.Hour))
+		e.change(byCommand, fields{"rate": "4000"}, now()+int64(2*time.Hour))
+		e.doubt(2, true)
+		e.cancel(2)
+		e.doubt(1, false)
+	},
 	"a suspension is redrafted after another one has ended": func(e *examiner) {
 		draft, err := e.draftStatus(toSuspend)
 		e.must(err)

@@ -134,7 +134,7 @@ func (d *Desk) doubtedStatements(life *MeterLife, doubt Doubt) ([]string, error)
 
 	later, kept := liftedWith(t, v)
 	if kept != nil {
-		d.note("warning: statement %d stays in doubt, because a separate doubt names it", kept.Number)
+		d.note("warning: statement %d stays in doubt, because it has a separate doubt", kept.Number)
 	}
 	var inDoubt []string
 	for _, lifted := range append([]*timeline.Version{v}, later...) {

@@ -2,6 +2,7 @@ package timeline
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -83,15 +84,29 @@ func (t *Timeline) doubtBack(v *Version, n int) Doubt {
 	return chain[len(chain)-n]
 }
 
-// OnlyCarried reports whether a version is in doubt, but only because it took doubts over from an earlier version.
+// OnlyCarried reports whether a version is in doubt, but only because it took doubts over from an earlier version. A
+// doubt that was raised about a cancelled version counts as a separate doubt of the versions that took it over.
 func (t *Timeline) OnlyCarried(v *Version) bool {
-	for _, d := range slices.Backward(t.doubts[v.Subject()]) {
-		if len(d.GetSpans()) == 0 {
-			break
+	takenAt := map[uint64]uint64{v.Number: math.MaxUint64} // by statement, the record that took its doubts over
+	for number := v.Number; number > 0; number-- {
+		if takenAt[number] == 0 {
+			continue
 		}
-		role, _ := RoleOf(d.GetReason())
-		if role != ContinuationRole && d.Index > t.Chain[v.Number-1].Index {
-			return false
+		st := t.Chain[number-1]
+		for _, d := range slices.Backward(t.doubts[record.SubjectStatement(st.Envelope.Digest())]) {
+			if d.Index >= takenAt[number] {
+				continue
+			}
+			if len(d.GetSpans()) == 0 {
+				break
+			}
+			role, source := RoleOf(d.GetReason())
+			if role != ContinuationRole && d.Index > st.Index {
+				return false
+			}
+			if t.Numbered(source) == nil {
+				takenAt[source] = max(takenAt[source], d.Index)
+			}
 		}
 	}
 	return len(t.DoubtAbout(v).GetSpans()) > 0
