@@ -111,7 +111,7 @@ func (e *examiner) boundaries() []int64 {
 }
 
 // visit calls f with what a verifier would conclude about a capture just before, on and just after each boundary.
-func (e *examiner) visit(f func(at int64, got fields, doubted bool)) {
+func (e *examiner) visit(f func(at int64, got fields, doubted doubtKinds)) {
 	life, err := e.desk.MeterLife(context.Background(), meterID)
 	e.must(err)
 	index, err := objections.Of(life.Stated())
@@ -133,10 +133,11 @@ func (e *examiner) visit(f func(at int64, got fields, doubted bool)) {
 			if resealedSince(life.Meter, at) {
 				got = got.with(fields{"seal": certified.Seal})
 			}
-			doubted := slices.ContainsFunc(set.To(receipt.Case{Index: e.Store.Head().Size, Captured: at}),
-				func(o receipt.Objection) bool {
-					return o.ID == receipt.ParametersDoubted || o.ID == receipt.MeterDoubted
-				})
+			var doubted doubtKinds
+			for _, o := range set.To(receipt.Case{Index: e.Store.Head().Size, Captured: at}) {
+				doubted.values = doubted.values || o.ID == receipt.ParametersDoubted
+				doubted.meter = doubted.meter || o.ID == receipt.MeterDoubted
+			}
 			f(at, got, doubted)
 		}
 	}
@@ -180,18 +181,18 @@ func (e *examiner) checkLedger() {
 
 // compare returns how the ledger differs from a timeline. Only while a correction was unfinished may it doubt instead.
 func (e *examiner) compare(t timeline) (first error) {
-	e.visit(func(at int64, got fields, doubted bool) {
+	e.visit(func(at int64, got fields, doubted doubtKinds) {
 		want := t.at(at)
 		unfinished := slices.ContainsFunc(e.unfinished, func(s receipt.Span) bool { return s.Contains(at) })
-		if first != nil || doubted && unfinished {
+		if first != nil || doubted.values && unfinished {
 			return
 		}
 		if names := differing(got, want.values()); len(names) > 0 {
 			name := names[0]
 			first = fmt.Errorf("at %s the ledger has %s %q, want %q", notation.Moment(at), name, got[name],
 				want.values()[name])
-		} else if doubted != want.doubted(at) {
-			first = fmt.Errorf("at %s the ledger has doubted %t, but the model has the doubts %v", notation.Moment(at), doubted,
+		} else if doubted != want.doubtKinds(at) {
+			first = fmt.Errorf("at %s the ledger doubts %+v, but the model has the doubts %v", notation.Moment(at), doubted,
 				want.doubts)
 		}
 	})
@@ -200,11 +201,11 @@ func (e *examiner) compare(t timeline) (first error) {
 
 // checkInterrupted checks that each capture has the old values or the wanted ones, or else is in doubt.
 func (e *examiner) checkInterrupted(want timeline) {
-	e.visit(func(at int64, got fields, doubted bool) {
+	e.visit(func(at int64, got fields, doubted doubtKinds) {
 		before, after := e.truth.at(at), want.at(at)
 		right := maps.Equal(got, before.values()) || maps.Equal(got, after.values())
 		switch {
-		case !doubted && (!right || before.doubted(at) && after.doubted(at)):
+		case doubted == doubtKinds{} && (!right || before.doubted(at) && after.doubted(at)):
 			e.TB.Fatalf("after an interruption, at %s the ledger has %v without a doubt, want %v", notation.Moment(at), got,
 				after)
 		case !right:

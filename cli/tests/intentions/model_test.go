@@ -91,6 +91,17 @@ func (p period) doubted(unixNano int64) bool {
 	return slices.ContainsFunc(p.doubts, func(d raised) bool { return d.covers(unixNano) })
 }
 
+// doubtKinds is what the doubts that cover a capture are about. One kind must not hide the loss of the other.
+type doubtKinds struct{ values, meter bool }
+
+func (p period) doubtKinds(unixNano int64) doubtKinds {
+	covers := func(d raised) bool { return d.covers(unixNano) }
+	return doubtKinds{
+		values: slices.ContainsFunc(p.doubtsAbout(p.statement), covers),
+		meter:  slices.ContainsFunc(p.doubtsAbout(0), covers),
+	}
+}
+
 // doubtsAbout returns the doubts about the period's values or, if statement is 0, those about the whole meter.
 func (p period) doubtsAbout(statement uint64) []raised {
 	return slices.DeleteFunc(slices.Clone(p.doubts), func(d raised) bool { return (d.statement == 0) != (statement == 0) })

@@ -473,7 +473,7 @@ func (e *examiner) beginningOf(number uint64) int64 {
 
 // statedAt returns the fields that the ledger states for the time at which a version begins.
 func (e *examiner) statedAt(from int64) (stated fields) {
-	e.visit(func(at int64, got fields, _ bool) {
+	e.visit(func(at int64, got fields, _ doubtKinds) {
 		if stated == nil && at >= from {
 			stated = got
 		}
