@@ -183,8 +183,7 @@ func (e *examiner) checkLedger() {
 func (e *examiner) compare(t timeline) (first error) {
 	e.visit(func(at int64, got fields, doubted doubtKinds) {
 		want := t.at(at)
-		unfinished := slices.ContainsFunc(e.unfinished, func(s receipt.Span) bool { return s.Contains(at) })
-		if first != nil || doubted.values && unfinished {
+		if first != nil || doubted.values && e.isUnfinished(at) {
 			return
 		}
 		if names := differing(got, want.values()); len(names) > 0 {
@@ -197,6 +196,21 @@ func (e *examiner) compare(t timeline) (first error) {
 		}
 	})
 	return first
+}
+
+// checkEither checks that each capture is in doubt as in one of two timelines. Each version has its own doubts, so the
+// ledger may order two examiners' files differently for each of them.
+func (e *examiner) checkEither(a, b timeline) {
+	e.visit(func(at int64, _ fields, doubted doubtKinds) {
+		if doubted != a.at(at).doubtKinds(at) && doubted != b.at(at).doubtKinds(at) && !e.isUnfinished(at) {
+			e.TB.Fatalf("at %s the ledger doubts %+v, but the model has the doubts %v or %v", notation.Moment(at), doubted,
+				a.at(at).doubts, b.at(at).doubts)
+		}
+	})
+}
+
+func (e *examiner) isUnfinished(at int64) bool {
+	return slices.ContainsFunc(e.unfinished, func(s receipt.Span) bool { return s.Contains(at) })
 }
 
 // checkInterrupted checks that each capture has the old values or the wanted ones, or else is in doubt.

@@ -52,6 +52,17 @@ var pairs = map[string]func(e *examiner) (a, b *intention){
 		e.doubt(2, true)
 		return e.doubting(doubt{statement: 2}), e.correcting(byForm, 2, fields{"lane": "2"})
 	},
+	"the end of a doubt and a correction to doubted values": func(e *examiner) (a, b *intention) {
+		e.doubt(1, true)
+		e.doubt(2, true)
+		return e.doubting(doubt{statement: 2}), e.correcting(byCommand, 2, fields{"channel_spacing": "2 m"})
+	},
+	"the end of a doubt and a correction of the past to doubted values": func(e *examiner) (a, b *intention) {
+		e.change(byCommand, fields{"table": "br"}, e.afterScheduled())
+		e.doubt(1, true)
+		e.doubt(2, true)
+		return e.doubting(doubt{statement: 2}), e.correcting(byCommand, 2, fields{"channel_spacing": "2 m"})
+	},
 	"a cancellation and a change": func(e *examiner) (a, b *intention) {
 		return e.cancelling(2), e.changing(byCommand, fields{"lane": "2"})
 	},

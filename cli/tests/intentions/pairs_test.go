@@ -137,6 +137,8 @@ type colleague struct {
 	remedies []raised
 	// preconditions are those that had to be recorded before the colleague's correction.
 	preconditions []raised
+	// partlyLifted is set if the other's separate doubt keeps the rest of the doubt that the colleague was lifting.
+	partlyLifted bool
 }
 
 // errStopped ends a colleague's work after the test has failed.
@@ -255,16 +257,15 @@ func (c *colleague) draftAnew(i *intention) {
 		return
 	}
 
-	// A doubt that is partly lifted must end wholly. The other examiner may have recorded the rest, or a separate doubt
-	// that keeps it.
+	// A doubt that is partly lifted must end wholly. The other examiner may have recorded the rest.
 	if i.kind != toLift || i.recorded == 0 {
 		i.effect = unchanged
 	}
 	forestalled := c.other.recorded > 0 && i.conflictsWith(c.other)
 	uncancellable := i.kind == toCancel && c.mayRefuseCancellation(err)
 	needless := i.kind == toResume && c.other.kind == toSuspend // which ends the earlier suspension itself
-	restIsKept := i.kind == toLift && i.recorded > 0 && c.other.kind == toDoubtStatement && c.other.recorded > 0
-	if forestalled || uncancellable || needless || restIsKept {
+	c.partlyLifted = i.kind == toLift && i.recorded > 0 && c.other.kind == toDoubtStatement && c.other.recorded > 0
+	if forestalled || uncancellable || needless || c.partlyLifted {
 		c.log("  %s gives up: %v", c.name, err)
 		c.seen["pair: conflict"]++
 	} else {
@@ -342,6 +343,11 @@ func (e *examiner) together(a, b *intention, next schedule) {
 	remedies := slices.Concat(first.remedies, second.remedies)
 	if copied := max(first.copied, second.copied); copied != 0 {
 		e.repairCopy(copied, a, b, slices.Concat(first.preconditions, second.preconditions, remedies))
+		return
+	}
+	if first.partlyLifted || second.partlyLifted {
+		e.checkEither(b.effect(a.effect(e.truth)), a.effect(b.effect(e.truth)))
+		e.ended = true
 		return
 	}
 	results, all := e.truth.outcomes(a.act, b.act)
@@ -436,6 +442,13 @@ func (e *examiner) repairCopy(copied uint64, a, b *intention, remedies []raised)
 	from := e.beginningOf(copied)
 	right := b.effect(a.effect(e.truth)).at(from).values()
 	before := b.effect(e.truth)
+	aboutCancelled := func(d raised) bool { return d.statement == a.statement }
+	for _, d := range remedies {
+		if aboutCancelled(d) {
+			before = before.doubted(d, before)
+		}
+	}
+	remedies = slices.DeleteFunc(remedies, aboutCancelled)
 	if b.kind == toCorrect {
 		// A continuation has outlived its statement, and keeps that statement's doubts under another number.
 		last := before.last()

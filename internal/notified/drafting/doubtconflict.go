@@ -16,6 +16,8 @@ import (
 //
 // Source: docs/adr/0073-a-copied-field-keeps-its-doubts.md.
 
+const draftDoubtAgain = `draft the doubt again with "lacre meter doubt"`
+
 // ownDoubtAbout reports whether the newest doubt about a version is in the file.
 func (o *overlay) ownDoubtAbout(v *timeline.Version) bool {
 	doubt := o.DoubtAbout(v)
@@ -83,7 +85,7 @@ func (o *overlay) incompleteDoubts() (found []conflict) {
 		switch missed := find(v); {
 		case missed == nil:
 		case o.pending[doubt.Envelope.Digest()]:
-			return []conflict{refused(missed.cause, `draft the doubt again with "lacre meter doubt"`)}
+			return []conflict{refused(missed.cause, draftDoubtAgain)}
 		default:
 			found = append(found, missed.recorded())
 		}
@@ -126,15 +128,18 @@ func (o *overlay) missedByEnd(v *timeline.Version) *omission {
 	return nil
 }
 
-// restorations finds a version that had changed doubted values, but has them after the file's corrections.
+// restorations finds a version that had changed doubted values, but has them after a correction. The file has either
+// that correction, or the end of a doubt on which the correction relied.
 func (o *overlay) restorations() ([]conflict, error) {
-	first := slices.IndexFunc(o.Corrections, func(st receipt.Stated) bool { return o.own[st.Envelope.Digest()] })
+	first := slices.IndexFunc(o.Corrections, func(st receipt.Stated) bool {
+		endsUnseen := func(v *timeline.Version) bool { return o.ownDoubtAbout(v) && o.liftedMeanwhile(v, st) }
+		return o.own[st.Envelope.Digest()] || slices.ContainsFunc(o.Versions, endsUnseen)
+	})
 	if first < 0 {
 		return nil, nil
 	}
 	correction := o.Corrections[first]
-	pending := o.pending[correction.Envelope.Digest()]
-	losses := o.undoubtedCopies(pending)
+	losses := o.undoubtedCopies(correction)
 	if len(losses) == 0 {
 		return nil, nil
 	}
@@ -155,31 +160,43 @@ func (o *overlay) restorations() ([]conflict, error) {
 		if !wasChange(h.To) || !o.Copies(h.To) {
 			continue
 		}
-		missed := &omission{cause: fmt.Errorf("this correction leaves statement %d of meter %s with the values of "+
+		missed := &omission{cause: fmt.Errorf("the correction leaves statement %d of meter %s with the values of "+
 			"statement %d, which are in doubt (%q)", h.To.Number, o.id, h.From.Number, h.Reason())}
 		for v := h.To; v != nil && o.Copies(v); v = o.Next(v) {
 			if wasChange(v) {
 				missed.commands = append(missed.commands, timeline.DoubtCommands(o.id, v, h.Lost.Since(v.From))...)
 			}
 		}
-		if !pending {
+		switch {
+		case o.pending[correction.Envelope.Digest()]:
+			advice := `first record "` + strings.Join(missed.commands, `", then "`) + `", and draft the correction again`
+			return []conflict{refused(missed.cause, advice)}, nil
+		case o.ownDoubtAbout(h.To) && o.pending[o.DoubtAbout(h.To).Envelope.Digest()]:
+			return []conflict{refused(missed.cause, draftDoubtAgain)}, nil
+		default:
 			return []conflict{missed.recorded()}, nil
 		}
-		advice := `first record "` + strings.Join(missed.commands, `", then "`) + `", and draft the correction again`
-		return []conflict{refused(missed.cause, advice)}, nil
 	}
 	return nil, nil
 }
 
-// undoubtedCopies returns the handovers to the copies that have lost a doubt. With lifted, it includes the periods that
-// were lifted from a copy, which may have had other values then.
-func (o *overlay) undoubtedCopies(lifted bool) (losses []timeline.Handover) {
+// liftedMeanwhile reports whether the doubts about v were lifted by a statement that was drafted at the same time as a
+// correction.
+func (o *overlay) liftedMeanwhile(v *timeline.Version, correction receipt.Stated) bool {
+	doubt := o.DoubtAbout(v)
+	lifted := doubt.Envelope != nil && len(doubt.GetSpans()) == 0
+	return lifted && !v.Carrier && timeline.Concurrent(doubt.Stated, correction)
+}
+
+// undoubtedCopies returns the handovers to the copies that have lost a doubt. It includes the periods that were lifted
+// from a copy without knowledge of a correction, because the copy may have had other values then.
+func (o *overlay) undoubtedCopies(correction receipt.Stated) (losses []timeline.Handover) {
 	for _, v := range o.Versions {
 		h := o.HandoverTo(v)
 		if !h.Copy || v.Carrier {
 			continue
 		}
-		if lifted {
+		if o.pending[correction.Envelope.Digest()] || o.liftedMeanwhile(v, correction) {
 			h.Lost = h.Spans.Without(o.DoubtAbout(v).GetSpans())
 		}
 		if len(h.Lost) > 0 {
