@@ -98,13 +98,16 @@ func advisedDoubts(failure error) (advised []doubt) {
 }
 
 // doubtFirst records the doubts that the refusal of a correction asks for, and reports whether there are any. Only a
-// statement that the correction would put in doubt may need one.
+// statement that the correction would put in doubt, or leave with the doubted values, may need one.
 func (e *examiner) doubtFirst(refusal error, want timeline) bool {
 	advised := advisedDoubts(refusal)
 	if len(advised) == 0 {
 		return false
 	}
-	if first := advised[0].statement; len(want.of(first).doubts) == len(e.truth.of(first).doubts) {
+	first := advised[0].statement
+	gainsDoubt := len(want.of(first).doubts) != len(e.truth.of(first).doubts)
+	regainsValues := e.truth.changesValues(first) && want.hasDoubtedValues(first)
+	if !gainsDoubt && !regainsValues {
 		e.TB.Fatalf("a needless doubt is asked for: %v", refusal)
 	}
 	for _, d := range advised {

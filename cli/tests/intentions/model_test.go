@@ -187,6 +187,12 @@ func (t timeline) changesValues(statement uint64) bool {
 	return i > 0 && !t[i].copies(t[i-1])
 }
 
+// hasDoubtedValues reports whether a statement copies the period before it, both as that is now and as it was doubted.
+func (t timeline) hasDoubtedValues(statement uint64) bool {
+	i := t.index(statement)
+	return i > 0 && t[i-1].inDoubt() && t[i].copies(t[i-1]) && t[i].replaced != nil && t[i].copies(*t[i].replaced)
+}
+
 // changed means "from this time on, these fields have new values". ended has the reasons of the doubts that the
 // drafter was shown and did not choose to carry.
 func (t timeline) changed(statement uint64, from int64, named fields, ended ...string) timeline {
