@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -77,6 +78,7 @@ func ledger(t *testing.T) *receipttest.Network {
 // client serves a ledger as a replica does.
 type client struct {
 	ledgerv1.LedgerServiceClient
+	mu     sync.Mutex // guards the embedded client, because a proof's requests are concurrent
 	n      *receipttest.Network
 	tamper func(*ledgerv1.StreamBlocksResponse)
 	bodies atomic.Int64 // measurements that were sent in full; a stream reads ahead until it hears that its reader left
@@ -85,13 +87,24 @@ type client struct {
 // ListConfigurations is the first call of each reading. It makes the embedded client serve the newest blocks.
 func (c *client) ListConfigurations(ctx context.Context, q *ledgerv1.ListConfigurationsRequest,
 	_ ...grpc.CallOption) (*ledgerv1.ListConfigurationsResponse, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.LedgerServiceClient = periodtest.New(c.n.Network)
 	return c.LedgerServiceClient.ListConfigurations(ctx, q)
+}
+
+func (c *client) GetRegisterProof(ctx context.Context, q *ledgerv1.GetRegisterProofRequest,
+	_ ...grpc.CallOption) (*ledgerv1.GetRegisterProofResponse, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.LedgerServiceClient.GetRegisterProof(ctx, q)
 }
 
 // GetCheckpoint withholds the newest certificate if the streams do.
 func (c *client) GetCheckpoint(ctx context.Context, q *ledgerv1.GetCheckpointRequest,
 	_ ...grpc.CallOption) (*ledgerv1.GetCheckpointResponse, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	response, err := c.LedgerServiceClient.GetCheckpoint(ctx, q)
 	if err != nil || c.tamper == nil {
 		return response, err
