@@ -164,7 +164,8 @@ func (s *sender) without(ended error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	why := s.blocked
-	if answered := s.meter.obstacle.current(); answered != nil && (why == nil || s.endpoint != "") {
+	responsive := why == nil || s.endpoint != "" || errors.Is(why.Err, errNoProgress)
+	if answered := s.meter.obstacle.current(); answered != nil && responsive {
 		why = answered
 	}
 	if why == nil && s.path != nil {

@@ -167,7 +167,7 @@ type timing struct {
 	retry         backoff
 	maxRetryAfter time.Duration // cap on the retry delay that a gateway can request
 	answer        time.Duration // a session ends after this long without an answer
-	progress      time.Duration // a session also ends after this long without a receipt, if there is another gateway
+	progress      time.Duration // a session also ends after this long without a receipt while samples are pending
 	probe         time.Duration // silence after which a gateway that owes an answer is probed
 	probeLimit    time.Duration // a gateway is dropped if the probe stalls this long (longer on a slow link)
 	watch         time.Duration // how often the four limits above are checked

@@ -220,7 +220,7 @@ func (s *sender) watch(ctx context.Context, cancel context.CancelCauseFunc, conn
 				probe(ctx, conn)
 			})
 		}
-		if err := s.overdue(l, time.Since(begun)); err != nil {
+		if err := s.overdue(l, begun); err != nil {
 			cancel(err)
 		}
 	}
@@ -229,18 +229,22 @@ func (s *sender) watch(ctx context.Context, cancel context.CancelCauseFunc, conn
 // slowFactor extends the deadlines for answers while the link is busy.
 const slowFactor = 20
 
-// overdue returns an error if a responsive gateway takes too long. The age argument is the time since the session
-// began.
-func (s *sender) overdue(l *uplink, age time.Duration) error {
+// overdue returns an error if a responsive gateway takes too long. The session started at begun.
+//
+// A session without receipts ends even if there is only one address, because a load balancer may then choose another
+// gateway.
+func (s *sender) overdue(l *uplink, begun time.Time) error {
 	unanswered, unprogressed := s.meter.schedule.stalled()
-	unprogressed = min(unprogressed, age)
+	unprogressed = min(unprogressed, time.Since(begun))
 	if l.busy(s.timing.answer) {
 		unanswered, unprogressed = unanswered/slowFactor, unprogressed/slowFactor
 	}
 	switch {
 	case unanswered > s.timing.answer:
 		return errSilent
-	case unprogressed > s.timing.progress && len(s.endpoints()) > 1:
+	case s.meter.schedule.awaitsFirstAnswer(begun):
+		return nil // on a slow link, connecting may have used up the time, and would do so again
+	case unprogressed > s.timing.progress:
 		return errNoProgress
 	}
 	return nil

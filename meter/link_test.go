@@ -91,6 +91,11 @@ func (s swallowing) Write(b []byte) (int, error) {
 
 // relay forwards connections to an address until dead is set, and then keeps them open in silence.
 func relay(t *testing.T, to string, dead *atomic.Bool) string {
+	return forwardTo(t, dead, func() string { return to })
+}
+
+// forwardTo is like relay, but calls choose for each connection's destination.
+func forwardTo(t *testing.T, dead *atomic.Bool, choose func() string) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	t.Cleanup(func() { listener.Close() })
@@ -104,7 +109,7 @@ func relay(t *testing.T, to string, dead *atomic.Bool) string {
 			if err != nil {
 				return
 			}
-			far, err := net.Dial("tcp", to)
+			far, err := net.Dial("tcp", choose())
 			if err != nil {
 				near.Close()
 				continue
@@ -134,6 +139,140 @@ func TestADeadGatewayIsReportedAndLeft(t *testing.T) {
 	}
 	if first.requests(1) != 0 || second.requests(1) == 0 {
 		t.Error("the sample did not go to the second gateway")
+	}
+}
+
+// balance forwards the first connection to one address, and all later ones to another.
+func balance(t *testing.T, first, later string) string {
+	var used atomic.Bool
+	return forwardTo(t, new(atomic.Bool), func() string {
+		if used.Swap(true) {
+			return later
+		}
+		return first
+	})
+}
+
+// A gateway that reaches no replica still answers, so only the lack of receipts shows the fault.
+func TestAGatewayWithoutReplicasIsLeft(t *testing.T) {
+	for fault, cutOff := range map[string]func(g *gateway){
+		"samples stay pending": func(g *gateway) {
+			g.answer = func(r *ingestv1.SubmitRequest) ([]*ingestv1.SubmitResponse, error) {
+				return []*ingestv1.SubmitResponse{pendingAnswer(r)}, nil
+			}
+		},
+		"samples are deferred": func(g *gateway) {
+			g.answer = func(r *ingestv1.SubmitRequest) ([]*ingestv1.SubmitResponse, error) {
+				return []*ingestv1.SubmitResponse{refusalAnswer(r, &ingestv1.Refusal{Reason: "NOT_READY"})}, nil
+			}
+		},
+		"the position is unknown": func(g *gateway) {
+			g.place = func(*ingestv1.GetHeadRequest) (*ingestv1.MeterPlace, error) { return new(ingestv1.MeterPlace), nil }
+		},
+	} {
+		for _, addresses := range []string{"one address", "two addresses"} {
+			t.Run(fault+", "+addresses, func(t *testing.T) {
+				n := newNotary(t)
+				bad, good := startGateway(t, n), startGateway(t, n)
+				cutOff(bad)
+				c := configOf(t, n, bad, good)
+				c.KnownBlock = KnownBlock{Header: blockOf(0), CertifiedAt: time.Unix(1_700_000_000, 0), BlockTime: blockTime}
+				if addresses == "one address" {
+					c.Endpoints = []string{balance(t, bad.address, good.address)}
+				}
+				impatient := hasty
+				impatient.progress, impatient.start = 200*time.Millisecond, time.Millisecond
+				m := openMeter(t, c, impatient)
+				recordAll(t, m, 3)
+				must(t, m.Flush(t.Context()))
+			})
+		}
+	}
+}
+
+// Each case is the history of one session, in simulated time.
+func TestASessionEndsAfterAMinuteWithoutReceipts(t *testing.T) {
+	// A script is called once a second.
+	type script func(second int, s *schedule, l *uplink)
+	launch := func(s *schedule) {
+		it, _ := s.pop()
+		s.launch(it, digest.Zero, nil)
+	}
+	// answers returns a script in which a sample is always pending, and the gateway answers every 20 s.
+	answers := func(receiptEvery int) script {
+		return func(second int, s *schedule, _ *uplink) {
+			if second%20 != 0 {
+				return
+			}
+			if it := s.removeInFlight(digest.Zero); it != nil && second%receiptEvery != 0 {
+				s.postpone(it, 0)
+			} else if it != nil {
+				s.finish(it)
+			}
+			if s.empty() {
+				s.add(uint64(second), 1)
+			}
+			launch(s)
+		}
+	}
+	// uploads returns a script in which the first sample is sent at one time, and has its receipt at another.
+	uploads := func(from, until int, visibly bool) script {
+		return func(second int, s *schedule, l *uplink) {
+			switch {
+			case second == 0:
+				s.add(1, 1)
+			case second == from:
+				launch(s)
+			case second == until:
+				s.finish(s.removeInFlight(digest.Zero))
+			case visibly:
+				l.drained.Store(int64(uptime()))
+			}
+		}
+	}
+	const never = 3600
+	for name, c := range map[string]struct {
+		script script
+		want   error
+		second int
+	}{
+		"idle":                              {func(int, *schedule, *uplink) {}, nil, never},
+		"always pending":                    {answers(never), errNoProgress, 61},
+		"the position is never reported":    {uploads(never, never, false), errNoProgress, 61},
+		"slow ledger":                       {answers(60), nil, never},
+		"five minutes for one sample":       {uploads(1, 300, true), nil, never},
+		"slow handshake, then a slow proxy": {uploads(50, 75, false), nil, never},
+		"slow handshake, then no answer":    {uploads(50, never, false), errSilent, 81},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := &Meter{schedule: newSchedule(0)}
+			s, l := newSender(m, ordinary), new(uplink)
+			begun := time.Now()
+			for second := range never {
+				c.script(second, m.schedule, l)
+				if err := s.overdue(l, begun); err != nil {
+					if !errors.Is(err, c.want) || second != c.second {
+						t.Errorf("%s: %v after %d s, want %v after %d s", name, err, second, c.want, c.second)
+					}
+					return
+				}
+				<-time.After(time.Second)
+			}
+			if c.want != nil {
+				t.Errorf("%s: the session never ends, want %v", name, c.want)
+			}
+		})
+	}
+}
+
+// Between two sessions, an error still names the gateway's answer.
+func TestReconnectingDoesNotHideTheObstacle(t *testing.T) {
+	m := new(Meter)
+	s := newSender(m, ordinary)
+	m.obstructed("gateway.example:7421", errPending)
+	s.disconnected(t.Context(), "gateway.example:7421", errNoProgress)
+	if err := s.without(context.DeadlineExceeded); !errors.Is(err, errPending) {
+		t.Errorf("got %v, want %v", err, errPending)
 	}
 }
 

@@ -314,6 +314,13 @@ func (s *schedule) stalled() (unanswered, unprogressed time.Duration) {
 	return unanswered, unprogressed
 }
 
+// awaitsFirstAnswer reports whether a sample is in flight, and none has been answered since the given time.
+func (s *schedule) awaitsFirstAnswer(since time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.flying) > 0 && s.landed.Before(since)
+}
+
 // next removes and returns the smallest item. The heap must not be empty.
 func (h *itemHeap) next() *item {
 	it, _ := heap.Pop(h).(*item)

@@ -121,7 +121,7 @@ func TransportOptions() []grpc.DialOption {
 // The reasons for which the meter itself ends a session.
 var (
 	errSilent     = errors.New("gateway does not answer")
-	errNoProgress = errors.New("gateway sends no receipts; trying another")
+	errNoProgress = errors.New("gateway sends no receipts; reconnecting")
 	errProtocol   = errors.New("gateway violates the protocol")
 )
 
