@@ -34,7 +34,6 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, load_pem_private_key
 
 from lacre.ingest.v1.ingest_pb2 import GetHeadRequest, GetHeadResponse, SubmitHeartbeatRequest, SubmitRequest
-from lacre.ingest.v1.ingest_pb2_grpc import IngestServiceStub
 from retries import Connection, retry_each
 
 sys.path.append(str(Path(__file__).resolve().parent.parent / "verify-py"))
@@ -86,12 +85,14 @@ def report_retry(reason: str, detail: str, said: Set[str]) -> None:
         print(detail + " (trying again)", file=sys.stderr)
 
 
-def place(gateway: IngestServiceStub, meter_id: str) -> GetHeadResponse:
+def place(connection: Connection, meter_id: str) -> GetHeadResponse:
     """Fetches the newest block and the meter's position on the ledger. Call it before signing anything."""
     said: Set[str] = set()
+    request = GetHeadRequest(meter_id=meter_id)
     while True:
-        head = gateway.GetHead(GetHeadRequest(meter_id=meter_id), timeout=ANSWER_WITHIN)
+        head = connection.call(lambda gateway: gateway.GetHead(request, timeout=ANSWER_WITHIN))
         if head.place.told:
+            connection.record_progress()
             return head
         report_retry("not registered",
                      "the gateway has not reported the position of %s; if this persists, the meter is not registered "
@@ -99,13 +100,13 @@ def place(gateway: IngestServiceStub, meter_id: str) -> GetHeadResponse:
         time.sleep(1)
 
 
-def submit(gateway: IngestServiceStub, waiting: Path, trust: tlog.TrustBundle, said: Set[str],
+def submit(connection: Connection, waiting: Path, trust: tlog.TrustBundle, said: Set[str],
            progress: Progress) -> Optional[float]:
     """Sends a sample once. Returns None if its receipt verifies, and otherwise the gateway's retry hint in seconds."""
     sample = json.loads(waiting.read_text())
     request = SubmitRequest(header=bytes.fromhex(sample["header"]), signature=bytes.fromhex(sample["signature"]),
                             raw_vector=bytes.fromhex(sample["raw_vector"]))
-    answer = gateway.Submit(request, timeout=ANSWER_WITHIN)
+    answer = connection.call(lambda gateway: gateway.Submit(request, timeout=ANSWER_WITHIN))
     if answer.refusal.permanent:
         waiting.rename(waiting.with_suffix(".refused"))  # kept: a refusal proves nothing
         raise Failure("refused: %s: %s" % (answer.refusal.reason, answer.refusal.detail))
@@ -121,6 +122,7 @@ def submit(gateway: IngestServiceStub, waiting: Path, trust: tlog.TrustBundle, s
     receipt = waiting.with_suffix(".receipt")
     receipt.write_bytes(answer.receipt.receipt)
     waiting.unlink()
+    connection.record_progress()
     print("sample %d is certified: %s" % (judged.header["counter"], receipt))
     if judged.claim["code"] != 0 or judged.measurement["disposition"] == LATE:
         progress.unusable = True
@@ -163,7 +165,7 @@ def send(arguments: List[str], progress: Progress) -> None:
     connection = connect(arguments[2], ca, directory)
     progress.undelivered = len(arguments) == 4 and any(Path(own.outbox.folder).glob("*.json"))
 
-    head = connection.call(lambda gateway: place(gateway, own.meter_id))
+    head = place(connection, own.meter_id)
     counter, digest = meter.newest_sample(head.place.proofs, trust, own.meter_id)
     if own.outbox.go_on_after(counter, digest):
         print("the outbox was lost or old: going on after sample %d" % counter)
@@ -179,8 +181,7 @@ def send(arguments: List[str], progress: Progress) -> None:
 
     outbox = sorted(Path(own.outbox.folder).glob("*.json"))  # this sample, and what earlier runs left
     said: Set[str] = set()
-    retry_each(outbox,
-               lambda waiting: connection.call(lambda gateway: submit(gateway, waiting, trust, said, progress)))
+    retry_each(outbox, lambda waiting: submit(connection, waiting, trust, said, progress))
 
 
 def proxy() -> str:

@@ -11,6 +11,7 @@ import grpc
 from lacre.ingest.v1.ingest_pb2_grpc import IngestServiceStub
 
 RECONNECTS = 2  # for one call, before the run ends
+RECONNECT_AFTER = 60.0  # seconds without progress
 FIRST_BACKOFF = 1.0  # seconds
 MAX_BACKOFF = 30.0
 MAX_HINT = 300.0
@@ -22,28 +23,43 @@ Result = TypeVar("Result")
 
 
 class Connection:
-    """A connection to a gateway that is replaced when a call gets no answer in time. It sends no keepalives."""
+    """A connection to a gateway that is replaced when a call gets no answer in time. It sends no keepalives.
+
+    It is also replaced after a minute without progress. The gateway may reach no replica, and a load balancer can then
+    choose another.
+    """
 
     def __init__(self, address: str, credentials: grpc.ChannelCredentials) -> None:
         self.address = address
         self.credentials = credentials
         self.channel = self._open()
+        self.waiting_since = time.monotonic()
 
     def _open(self) -> grpc.Channel:
         # By default, channels to one address share their TCP connection, even a dead one.
         return grpc.secure_channel(self.address, self.credentials, [("grpc.use_local_subchannel_pool", 1)])
 
+    def _reconnect(self, why: str) -> None:
+        print(why + " (reconnecting)", file=sys.stderr)
+        self.channel.close()
+        self.channel = self._open()
+        self.waiting_since = time.monotonic()
+
+    def record_progress(self) -> None:
+        """Call it for the meter's position, and for each receipt."""
+        self.waiting_since = time.monotonic()
+
     def call(self, step: Callable[[IngestServiceStub], Result]) -> Result:
         """Runs step, and repeats it on a new connection if one of its calls times out."""
+        if time.monotonic() - self.waiting_since >= RECONNECT_AFTER:
+            self._reconnect("the gateway has made no progress for a minute")
         for _ in range(RECONNECTS):
             try:
                 return step(IngestServiceStub(self.channel))
             except grpc.RpcError as err:
                 if err.code() != grpc.StatusCode.DEADLINE_EXCEEDED:
                     raise
-            print("the gateway did not answer in time (reconnecting)", file=sys.stderr)
-            self.channel.close()
-            self.channel = self._open()
+            self._reconnect("the gateway did not answer in time")
         return step(IngestServiceStub(self.channel))
 
 

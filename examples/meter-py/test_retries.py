@@ -3,6 +3,7 @@ import os
 import random
 import select
 import socket
+import tempfile
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -12,8 +13,10 @@ from unittest import mock
 
 import grpc
 
+import main
 import retries
-from lacre.ingest.v1.ingest_pb2 import GetHeadRequest, GetHeadResponse
+from lacre.ingest.v1.ingest_pb2 import (GetHeadRequest, GetHeadResponse, MeterPlace, Refusal, SubmitRequest,
+                                        SubmitResponse)
 from lacre.ingest.v1.ingest_pb2_grpc import (IngestServiceServicer, IngestServiceStub,
                                              add_IngestServiceServicer_to_server)
 
@@ -22,8 +25,17 @@ HASTY = 0.1  # seconds for a call that cannot succeed
 
 
 class Gateway(IngestServiceServicer):
+    """Reaches a replica only while has_replicas returns true, and never certifies a sample."""
+
+    def __init__(self) -> None:
+        self.has_replicas: Callable[[], bool] = lambda: True
+
     def GetHead(self, request: GetHeadRequest, context: grpc.ServicerContext) -> GetHeadResponse:
-        return GetHeadResponse(proof=b"head")
+        return GetHeadResponse(proof=b"head", place=MeterPlace(told=self.has_replicas()))
+
+    def Submit(self, request: SubmitRequest, context: grpc.ServicerContext) -> SubmitResponse:
+        return SubmitResponse(refusal=Refusal(reason="TOO_LATE" if self.has_replicas() else "NOT_READY",
+                                              permanent=self.has_replicas()))
 
 
 class Proxy:
@@ -61,11 +73,17 @@ class TestConnection(unittest.TestCase):
         for name in ("grpc_proxy", "https_proxy", "http_proxy"):  # gRPC would use them even for this machine
             os.environ.pop(name, None)
         self.server = grpc.server(ThreadPoolExecutor(1))
-        add_IngestServiceServicer_to_server(Gateway(), self.server)
+        self.gateway = Gateway()
+        add_IngestServiceServicer_to_server(self.gateway, self.server)
         self.proxy = Proxy(self.server.add_secure_port("127.0.0.1:0", grpc.local_server_credentials()))
         self.server.start()
         self.addCleanup(self.server.stop, None)
 
+        self.clock = Clock()
+        for module in (retries, main):
+            patch = mock.patch.object(module, "time", self.clock)
+            patch.start()
+            self.addCleanup(patch.stop)
         address = "127.0.0.1:%d" % self.proxy.listener.getsockname()[1]
         self.connection = retries.Connection(address, grpc.local_channel_credentials())
         self.addCleanup(lambda: self.connection.channel.close())
@@ -91,6 +109,31 @@ class TestConnection(unittest.TestCase):
         with self.assertRaises(grpc.RpcError):
             self.get_head(timeouts)
         self.assertEqual(timeouts, [])
+
+    def cut_off_the_first_connection(self) -> None:
+        """After ten minutes the gateway recovers, so that a meter that stays with it fails the test and ends."""
+        self.gateway.has_replicas = lambda: self.proxy.accepted > 1 or self.clock.now > 600
+
+    def test_a_gateway_without_the_position_is_left(self) -> None:
+        self.cut_off_the_first_connection()
+        main.place(self.connection, "north")
+        self.assertEqual((self.proxy.accepted, self.clock.now), (2, retries.RECONNECT_AFTER))
+
+    def test_a_gateway_without_receipts_is_left(self) -> None:
+        self.cut_off_the_first_connection()
+        with tempfile.TemporaryDirectory() as outbox, self.assertRaisesRegex(main.Failure, "TOO_LATE"):
+            sample = Path(outbox, "1.json")
+            sample.write_text('{"header": "", "signature": "", "raw_vector": ""}')
+            retries.retry_each([sample],
+                               lambda path: main.submit(self.connection, path, mock.Mock(), set(), main.Progress()))
+        self.assertEqual(self.proxy.accepted, 2)
+        self.assertTrue(0 <= self.clock.now - retries.RECONNECT_AFTER <= retries.MAX_BACKOFF, self.clock.now)
+
+    def test_slow_progress_keeps_the_connection(self) -> None:
+        for _ in range(10):
+            self.clock.sleep(retries.RECONNECT_AFTER - 1)
+            main.place(self.connection, "north")
+        self.assertEqual(self.proxy.accepted, 1)
 
 
 class Clock:
