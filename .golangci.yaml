@@ -45,6 +45,8 @@ linters:
           msg: only main exits; return an error
         - pattern: ^log\.(Fatal|Panic|Print).*$
           msg: use slog, and return errors
+        - pattern: ^slog\.New(JSON|Text)Handler$
+          msg: log through internal/system/logqueue, so that an unread log stops nothing
         - pattern: ^time\.Sleep$
           msg: wait for the event; in tests use testing/synctest
         - pattern: ^testing\..*\.Skip(f|Now)?$
@@ -119,6 +121,9 @@ linters:
       - path: ^algorithms/sim/ # a simulator wants reproducible randomness from a printed seed, not secrets
         linters: [gosec]
         text: G404
+      - path: (_test|test/[^/]+|/logqueue/logqueue)\.go$
+        linters: [forbidigo]
+        text: internal/system/logqueue
       # Only the pure modules are without a clock.
       - path-except: ^(core|algorithms)/
         linters: [forbidigo]

@@ -15,6 +15,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/internal/settings/reloading"
+	"github.com/lacre-metrology/lacre/internal/system/logqueue"
 	"github.com/lacre-metrology/lacre/internal/text/redact"
 	"github.com/lacre-metrology/lacre/platform/cause"
 	"github.com/lacre-metrology/lacre/platform/version"
@@ -25,6 +26,17 @@ import (
 // Deprecated: the service manager decides how Linux schedules a service; see deploy/systemd and docs/adr/0019.
 func Settle() {}
 
+// Stderr returns writers to standard error for a long-running program that does not use Main. Call it before any use
+// of gRPC. From then on, a closed pipe on standard output or error no longer ends the process.
+//
+// A write to log never blocks: the line waits in a bounded queue, or is dropped and counted in the next written line.
+// Use last before the program exits: it drops nothing, and waits for at most 2 s until the queue is written. An
+// empty write only waits.
+func Stderr() (log, last io.Writer) {
+	queue := logqueue.To(os.Stderr)
+	return queue, queue.Last()
+}
+
 // Retired returns an error that reports that this node has permanently left the network. A service that exits with
 // it must not be restarted.
 func Retired(why string) error { return &retiredError{why} }
@@ -34,8 +46,8 @@ type retiredError struct{ why string }
 func (e *retiredError) Error() string { return e.why }
 
 // Main reads the configuration of type C from the file that -config names, runs the service until SIGINT or SIGTERM,
-// and returns the exit code. The callback should return nil after a requested stop. Logs go to stderr as JSON.
-// If the callback returns lifecycle.ErrRestart, it is called again.
+// and returns the exit code. The callback should return nil after a requested stop. Logs go to stderr as JSON,
+// through a bounded queue (see Stderr). If the callback returns lifecycle.ErrRestart, it is called again.
 func Main[C any](name string, args []string, stderr io.Writer,
 	run func(ctx context.Context, c C, log *slog.Logger) error) int {
 	return MainReloading(name, args, stderr,
@@ -50,6 +62,9 @@ func Main[C any](name string, args []string, stderr io.Writer,
 // it, the error is logged and nothing changes. A SIGHUP to a service without a handler is only logged.
 func MainReloading[C any](name string, args []string, stderr io.Writer,
 	run func(ctx context.Context, c C, reload func(apply func(C) error), log *slog.Logger) error) int {
+	queue := logqueue.To(stderr)
+	defer queue.Flush()
+	stderr = queue.Last()
 	path, says, probing, err := parse(name, args)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
@@ -65,7 +80,6 @@ func MainReloading[C any](name string, args []string, stderr io.Writer,
 		return ExitOK
 	}
 	TuneMemory()
-	log := slog.New(slog.NewJSONHandler(stderr, nil)).With("service", name)
 	c, reloader, err := reloading.Load[C](path)
 	if err != nil {
 		fmt.Fprintf(stderr, "lacre-%s: %v\n", name, redact.Error(err)) //nolint:errcheck // nowhere else to report it.
@@ -87,19 +101,25 @@ func MainReloading[C any](name string, args []string, stderr io.Writer,
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP) // unhandled, it would end the process
 	defer signal.Stop(hangups)
-	err = reloader.Serve(ctx, c, hangups, log, run)
+	err = reloader.Serve(ctx, c, hangups, queue.JSON().With("service", name), run)
+	return exitCode(ctx, err, queue.Last().JSON().With("service", name))
+}
+
+// exitCode logs why a service has ended, and returns the exit code.
+func exitCode(ctx context.Context, err error, log *slog.Logger) int {
 	switch {
 	case err == nil:
 		return ExitOK
 	case reason.Of(err) == reason.DataLoss:
-		log.Error("stored data is damaged; keep the directory, and follow docs/operate/incidents.md#data-loss",
+		log.ErrorContext(ctx, "stored data is damaged; keep the directory, and follow docs/operate/incidents.md#data-loss",
 			"error", err)
 		return ExitDataLoss
 	case reason.Of(err) == reason.UnsupportedVersion:
-		log.Error("this program is too old for the stored data; nothing is lost, install a newer build", "error", err)
+		log.ErrorContext(ctx, "this program is too old for the stored data; nothing is lost, install a newer build",
+			"error", err)
 		return ExitOldBuild
 	case errors.As(err, new(*retiredError)):
-		log.Info("this node is no longer in service", "reason", err)
+		log.InfoContext(ctx, "this node is no longer in service", "reason", err)
 		return ExitRetired
 	case ctx.Err() != nil && errors.Is(err, context.Canceled):
 		return ExitOK // stopped while it was starting
@@ -107,7 +127,7 @@ func MainReloading[C any](name string, args []string, stderr io.Writer,
 		if why, known := cause.Of(err); known {
 			log = log.With("remedy", why.String())
 		}
-		log.Error("stopped", "error", err)
+		log.ErrorContext(ctx, "stopped", "error", err)
 		return ExitFailed
 	}
 }

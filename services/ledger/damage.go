@@ -9,6 +9,7 @@ import (
 	"os"
 
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/internal/system/logqueue"
 	"github.com/lacre-metrology/lacre/platform/daemon"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
 )
@@ -44,7 +45,9 @@ func dataLoss(err error) error {
 // endProcess returns a function that exits the process when a disk write exceeds its time limit.
 func endProcess(log *slog.Logger) func(error) {
 	return func(err error) {
-		logHang(log, os.Stderr, err)
+		stderr := logqueue.To(os.Stderr)
+		logHang(log, stderr.Last(), err)
+		stderr.Flush()
 		os.Exit(daemon.ExitHungDisk) //nolint:forbidigo // rule R3: any cleanup would hang on the same disk.
 	}
 }

@@ -4,6 +4,7 @@ package main
 
 import (
 	"fmt"
+	"log"
 	"os"
 	"sync"
 
@@ -22,7 +23,8 @@ var unsyncedWarning sync.Once
 
 func warnUnsynced(dir string) {
 	unsyncedWarning.Do(func() {
-		fmt.Fprintf(os.Stderr, "warning: the file system of %q cannot flush a directory, so a power cut can lose "+
-			"new files; keep keys on a local disk\n", dir)
+		// The standard logger's writer is stderr, or its queue in a long-running command.
+		_, _ = fmt.Fprintf(log.Writer(), "warning: the file system of %q cannot flush a directory, so a power cut "+
+			"can lose new files; keep keys on a local disk\n", dir)
 	})
 }

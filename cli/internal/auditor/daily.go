@@ -135,6 +135,10 @@ func runDailyWrite(ctx context.Context, a *base.App, r *dailyRun, dir string) (e
 	if r.follow && r.every <= 0 {
 		return base.Usage("--every is %v; want more than 0", r.every)
 	}
+	if r.follow {
+		a.QueueErr()
+		a.QueueOut() // the result is in the files
+	}
 	o, err := r.options(ctx, a.Zone.Given)
 	if err != nil {
 		return err

@@ -110,6 +110,9 @@ finding; 2 if no replica served a certified ledger.`,
 }
 
 func runMonitor(ctx context.Context, a *base.App, r *monitorRun) error {
+	if !r.once {
+		a.QueueErr()
+	}
 	for name, d := range map[string]time.Duration{"every": r.every, "stale": r.stale, "silent": r.silent,
 		"overdue": r.overdue} {
 		if d <= 0 {
@@ -140,7 +143,7 @@ func runMonitor(ctx context.Context, a *base.App, r *monitorRun) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	registry := prometheus.NewRegistry()
+	registry := admin.NewRegistry()
 	metrics := monitor.NewMetrics(registry)
 	if r.metrics != "" {
 		stop, err := serveMetrics(ctx, a, r.metrics, registry)

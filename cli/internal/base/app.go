@@ -6,6 +6,8 @@ import (
 	"io"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lacre-metrology/lacre/internal/system/logqueue"
 )
 
 // App holds the state that the commands of one invocation share.
@@ -21,6 +23,8 @@ type App struct {
 
 	// Interrupted is closed when a signal interrupts the command, which cancels its prompts. It may be nil.
 	Interrupted <-chan struct{}
+
+	log *logqueue.Log // the queue of Err, once a long-running command has asked for it
 }
 
 // Group makes c a command that only groups subcommands.

@@ -50,10 +50,11 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 
 // Run is like Main, but the end of ctx takes the place of a signal.
 func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	root := newRoot(&base.App{In: stdin, Out: stdout, Err: stderr, Interrupted: ctx.Done()})
+	a := &base.App{In: stdin, Out: stdout, Err: stderr, Interrupted: ctx.Done()}
+	root := newRoot(a)
 	root.SetArgs(args)
 	c, err := root.ExecuteContextC(ctx)
-	return base.Finish(stderr, explainGuess(c, err))
+	return a.Finish(stderr, explainGuess(c, err))
 }
 
 // Tree returns the root of all commands, for tests that must cover each of them.

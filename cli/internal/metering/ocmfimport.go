@@ -154,6 +154,9 @@ func (o *ocmfImport) configure(ctx context.Context, a *base.App,
 }
 
 func runOCMFImport(ctx context.Context, a *base.App, o *ocmfImport, args []string) error {
+	if o.follow {
+		a.QueueErr()
+	}
 	c, network, err := o.configure(ctx, a, args)
 	if err != nil {
 		return err

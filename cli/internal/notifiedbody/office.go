@@ -81,6 +81,7 @@ PKCS11_PIN. Without a key, you can read and draft but not sign.`,
 }
 
 func (o *officeRun) run(ctx context.Context, a *base.App) error {
+	a.QueueErr()
 	config, err := o.config(a)
 	if err != nil {
 		return err

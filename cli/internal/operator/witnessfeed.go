@@ -107,6 +107,7 @@ func (r *witnessFeed) run(ctx context.Context, a *base.App) error {
 	if r.every < time.Second {
 		return base.Usage("--every is %s, want at least 1s", r.every)
 	}
+	a.QueueErr()
 	if !r.once {
 		hangups := make(chan os.Signal, 1)
 		signal.Notify(hangups, syscall.SIGHUP) // unhandled, it would end the process; watchReplicas needs no signal
@@ -178,7 +179,7 @@ func (r *witnessFeed) feederConfig(a *base.App, signer crypto.Signer) (*feeder.C
 		Key:      signer,
 		Trust:    bundle,
 		Stamping: stamping,
-		Log:      slog.New(slog.NewTextHandler(a.Err, nil)),
+		Log:      a.Logger(),
 	}
 	if signer != nil {
 		config.Policy, err = witnessPolicy(r.witnesses)

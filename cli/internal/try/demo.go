@@ -48,6 +48,7 @@ failed.`,
 			if o.Passes < 0 {
 				return base.Usage("--passes is %d, want at least 1", o.Passes)
 			}
+			a.QueueErr()
 			o.Ordering = base.Chosen(c, &ordering)
 			o.Out = a.Out
 			o.Log = newLogger(a, verbose)
@@ -83,5 +84,5 @@ func newLogger(a *base.App, verbose bool) *slog.Logger {
 	if !verbose {
 		return slog.New(slog.DiscardHandler)
 	}
-	return slog.New(slog.NewTextHandler(a.Err, nil))
+	return a.Logger()
 }

@@ -90,6 +90,8 @@ including those of the notified body and the organisations.`,
 }
 
 func runDev(ctx context.Context, a *base.App, d *dev, engine *notation.Engine) error {
+	a.QueueErr()
+	a.QueueOut()
 	network, created, err := devnet.LoadOrCreateOrdered(d.dir, engine, time.Now())
 	if err != nil {
 		return err

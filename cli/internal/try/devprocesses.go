@@ -108,7 +108,7 @@ func newDevNode(a *base.App) *cobra.Command {
 		Hidden:  true,
 		Args:    base.Exactly(1),
 	}, func(ctx context.Context, n *devnet.Network, args []string) error {
-		return cluster.RunNode(ctx, n, args[0], a.In, a.Out, a.Err)
+		return cluster.RunNode(ctx, n, args[0], a.In, a.Out, a.Logger())
 	})
 }
 

@@ -17,16 +17,17 @@ import (
 )
 
 // RunNode is the main function of a node's process. It writes a line to stdout once the node has opened its data and
-// ports, and logs to stderr. It stops when ctx or stdin ends. The supervisor holds the other end of stdin, so the node
-// also stops with it on systems that cannot tie a child to its parent.
-func RunNode(ctx context.Context, n *devnet.Network, id string, stdin io.Reader, stdout, stderr io.Writer) error {
+// ports. It stops when ctx or stdin ends. The supervisor holds the other end of stdin, so the node also stops
+// with it on systems that cannot tie a child to its parent.
+func RunNode(ctx context.Context, n *devnet.Network, id string, stdin io.Reader, stdout io.Writer,
+	log *slog.Logger) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	go func() {
 		_, _ = io.Copy(io.Discard, stdin) // an error ends the input too
 		stop()
 	}()
-	err := n.RunNode(ctx, id, slog.New(slog.NewTextHandler(stderr, nil)), func() {
+	err := n.RunNode(ctx, id, log, func() {
 		_, _ = io.WriteString(stdout, "opened\n") // if the supervisor has gone, stdin has ended
 	})
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
