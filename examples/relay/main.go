@@ -17,17 +17,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
-	"os/signal"
 	"path/filepath"
-	"syscall"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	"github.com/lacre-metrology/lacre/meter"
+	"github.com/lacre-metrology/lacre/platform/daemon"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/reach"
 )
@@ -36,14 +36,15 @@ const usage = `usage: relay METER-DIRECTORY TRUST GATEWAY GATEWAY-KEY < LINE > L
    or: relay --position METER-DIRECTORY TRUST GATEWAY GATEWAY-KEY`
 
 func main() {
-	signal.Ignore(syscall.SIGPIPE) // see relay.say
-	if err := run(context.Background(), os.Args[1:]); err != nil {
-		fmt.Fprintln(os.Stderr, "relay:", err)
+	log, last := daemon.Stderr() // also handles SIGPIPE; see relay.say
+	if err := run(context.Background(), os.Args[1:], log); err != nil {
+		_, _ = fmt.Fprintln(last, "relay:", err)
 		os.Exit(1)
 	}
+	_, _ = last.Write(nil) // flushes the log
 }
 
-func run(ctx context.Context, args []string) error {
+func run(ctx context.Context, args []string, log io.Writer) error {
 	printPosition := len(args) > 0 && args[0] == "--position"
 	if printPosition {
 		args = args[1:]
@@ -92,7 +93,7 @@ func run(ctx context.Context, args []string) error {
 	if err := durable.SyncDir(directory); err != nil {
 		return err
 	}
-	r := &relay{network: n, receipts: receipts, out: os.Stdout, log: os.Stderr}
+	r := &relay{network: n, receipts: receipts, out: os.Stdout, log: log}
 	return r.run(ctx, os.Stdin)
 }
 
