@@ -226,6 +226,12 @@ groups:
         annotations:
           summary: Samples wait at {{ $labels.instance }}, and none was certified for two minutes.
           runbook: incidents.md#overload
+      - alert: LacreLogDropsLines
+        expr: increase(lacre_log_dropped_lines_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} drops lines, because its log does not accept them."
+          runbook: incidents.md#the-log-is-incomplete
       - alert: LacreStrangersCall
         expr: rate(lacre_rpc_refusals_total{reason="PERMISSION_DENIED"}[10m]) > 1
         for: 10m

@@ -601,3 +601,16 @@ tests:
             exp_annotations:
               summary: b has had no successful backup in the last 36 hours.
               runbook: change.md#back-up-a-machine
+  - name: a log is not read
+    interval: 10s
+    input_series:
+      - {series: 'lacre_log_dropped_lines_total{instance="a"}', values: '0+0x6 1+1x60'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: LacreLogDropsLines, exp_alerts: []}
+      - eval_time: 90s
+        alertname: LacreLogDropsLines
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "a drops lines, because its log does not accept them."
+              runbook: incidents.md#the-log-is-incomplete
