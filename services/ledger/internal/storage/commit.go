@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/lacre-metrology/lacre/core/state"
 	"go.etcd.io/bbolt"
@@ -22,6 +23,20 @@ import (
 // log that can distinguish a damaged last block from an interrupted one.
 func (s *writer) Commit(b Batch) error {
 	return s.write(func() error { return s.commit(&b) })
+}
+
+// Flushed returns when a write last reached the disk, or the zero time. A commit consists of two writes, and may wait
+// for those of other callers.
+func (s *writer) Flushed() time.Time {
+	if at := s.flushed.Load(); at != nil {
+		return *at
+	}
+	return time.Time{}
+}
+
+func (s *writer) noteFlush() {
+	now := time.Now()
+	s.flushed.Store(&now)
 }
 
 // write serialises writers and poisons the store on failure.
@@ -58,6 +73,7 @@ func (s *writer) commit(b *Batch) error {
 	if err != nil {
 		return err
 	}
+	s.noteFlush()
 	for i := range b.Blocks {
 		block := &b.Blocks[i]
 		next.blocks, next.size = next.blocks+1, block.Ref.Size
@@ -119,6 +135,7 @@ func (s *writer) update(f func(tx *bbolt.Tx) error) error {
 		if err := s.options.disk.CommitTx(tx); err != nil {
 			return fmt.Errorf("commit %s: %w", dbName, err)
 		}
+		s.noteFlush()
 		s.transaction = id
 		if err := s.checkInPlace(); err != nil { // a commit to a deleted file succeeds, but is not durable
 			return err

@@ -138,6 +138,7 @@ type writer struct {
 	reader
 	copying atomic.Pointer[dbCopying] // a copy of store.db that a commit must not wait for
 	full    chan struct{}             // signals a full segment or an expiry; capacity 1
+	flushed atomic.Pointer[time.Time] // see Flushed
 
 	writing sync.Mutex // guards the rest: held by each write, and by Close
 	tail    *tail      // the open segment; nil if the store is read-only
