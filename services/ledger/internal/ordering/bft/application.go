@@ -6,6 +6,7 @@ import (
 	"errors"
 	"runtime"
 	"slices"
+	"time"
 
 	"github.com/hyperledger-labs/SmartBFT/pkg/types"
 	protos "github.com/hyperledger-labs/SmartBFT/smartbftprotos"
@@ -112,21 +113,28 @@ func (s *session) Append(b []byte, first bool) error {
 	if err := proto.Unmarshal(b, m); err != nil {
 		return err
 	}
+	begun := time.Now()
 	if err := s.record(m, b, first, entries); err != nil {
 		s.breaks(err.Error())
 		s.end()          // end immediately, because the library already counts the vote as cast
 		runtime.Goexit() // the library must not send a vote that is not on disk
 	}
+	s.noteWrite(m, begun)
 	return nil
 }
 
 // record appends m, whose encoding is b, to the log. A failed write stops the engine.
 func (s *session) record(m *protos.SavedMessage, b []byte, first bool, entries []named) error {
+	before := s.views.load().current()
 	err := s.views.record(m, func() error { return s.engine.order.log.vote(s, b, first, entries) })
 	if err != nil && !errors.Is(err, errNotOwner) && !errors.Is(err, errVoteForbidden) {
 		return s.engine.fail(err)
 	}
-	s.claims.begun(s.views.load().begun)
+	after := s.views.load()
+	if after.current() > before {
+		s.engine.backoff.left()
+	}
+	s.claims.begun(after.begun)
 	return err
 }
 
@@ -144,6 +152,7 @@ func (s *session) SignProposal(p types.Proposal, _ []byte) *types.Signature {
 	if now := s.views.load(); now.changing() {
 		s.pacemaker.inFlight.Store(now.promised)
 	}
+	s.notePrepared()
 	return &types.Signature{ID: s.engine.number, Value: s.engine.signing.signs(s.members, forVote, []byte(p.Digest()))}
 }
 
@@ -216,6 +225,7 @@ func (s *session) RequestID(b []byte) types.RequestInfo { return types.RequestIn
 // Deliver implements api.Application.
 func (s *session) Deliver(p types.Proposal, signatures []types.Signature) types.Reconfig {
 	s.alive()
+	waitingSince := s.waitingSince(time.Now())
 	d, err := newDecision(p, signatures)
 	if err == nil {
 		err = s.engine.order.decide(s.ctx, s.members, d)
@@ -225,6 +235,7 @@ func (s *session) Deliver(p types.Proposal, signatures []types.Signature) types.
 		runtime.Goexit()
 	}
 	s.delivered.Store(d.seq)
+	s.engine.backoff.decided(time.Since(waitingSince), s.timing.Forward+s.timing.Complain)
 	// The library skips this for a proposal that it resumed from the log, and would then complain about those requests.
 	for _, r := range d.requests {
 		_ = s.consensus.Pool.RemoveRequest(r.info())
@@ -251,7 +262,7 @@ func (s *session) Sync() types.SyncResponse {
 		s.breaks(whyCaughtUp)
 		runtime.Goexit()
 	}
-	s.progress.expect(s.engine.config.timing().Stuck + s.engine.config.timing().Collect)
+	s.progress.expect(s.timeouts().Stuck + s.timing.Collect) // the library may log a new view first
 	return types.SyncResponse{Latest: last.Decision, Reconfig: types.ReconfigSync{
 		CurrentNodes: s.Nodes(), CurrentConfig: s.consensus.Config}}
 }

@@ -38,7 +38,7 @@ import (
 // Config configures an Engine.
 type Config struct {
 	ordering.Config
-	Timing   Timing // zero fields default to Usual(); all fields are raised to match RoundTrip
+	Timing   Timing // zero fields default to Usual(); raised to match RoundTrip and the disk
 	LogBytes int64  // the size at which the log is compacted; zero means 256 MiB
 }
 
@@ -56,6 +56,8 @@ type Engine struct {
 	requests *requests
 	wanted   atomic.Pointer[change]
 	sessions sessions
+	backoff  backoff
+	limp     ordering.LimpWatch
 	stalls   int // restarts for lack of progress since the last decision; owned by supervise
 
 	ctx     context.Context // cancelled when the engine stops
@@ -72,6 +74,7 @@ type seams struct {
 	sending func(e *Engine, to string, parcel []part) []part // returns the parts to send, if any
 	passes  func(e *Engine, r request) bool                  // reports whether to censor a request
 	syncing func()                                           // called at the start of Sync
+	flushed func()                                           // called after each flush of the log
 	line    func(string)                                     // called with each log line of the library
 }
 
@@ -115,6 +118,7 @@ func open(config Config, seams seams) (_ *Engine, err error) {
 	if err := e.order.open(); err != nil {
 		return nil, err
 	}
+	e.order.log.flushed = seams.flushed
 	e.peers.links.Serve()
 	e.working.Go(e.supervise)
 	return e, nil

@@ -25,6 +25,12 @@ type voteLog struct {
 	limit    int64
 	deadline time.Duration
 	hung     func(error) // called if a write exceeds the deadline (rule R3)
+	flushed  func()      // a hook for tests; may be nil
+	writes   ordering.Latency
+
+	// writing is held for a whole write, and locked before mu. A write releases mu while it waits for the disk, so that
+	// a slow disk does not delay the answers to other replicas.
+	writing sync.Mutex
 
 	mu        sync.Mutex
 	owner     any     // the only session that may vote
@@ -119,7 +125,7 @@ func (l *voteLog) note(p place, message []byte) error {
 	return nil
 }
 
-// write appends a frame and syncs it.
+// write appends a frame and syncs it. The caller holds both mutexes.
 func (l *voteLog) write(kind byte, message []byte, entries []named) error {
 	if l.frames == nil {
 		return fs.ErrClosed
@@ -128,12 +134,13 @@ func (l *voteLog) write(kind byte, message []byte, entries []named) error {
 		l.hung(fmt.Errorf("a write to the ordering log took longer than %v", l.deadline))
 	})
 	defer late.Stop()
+	defer l.writes.Begin()()
 	var p place
 	err := fault.Around(fault.Append, func() (err error) {
 		if p, err = l.frames.write(kind, message, entries); err != nil {
 			return err
 		}
-		return fault.Around(fault.LogSync, l.frames.file.Sync)
+		return l.flush()
 	})
 	if err != nil {
 		return err
@@ -145,6 +152,16 @@ func (l *voteLog) write(kind byte, message []byte, entries []named) error {
 		return l.renew()
 	}
 	return nil
+}
+
+// flush syncs the file. Readers see a frame only after it is noted, but may see its entries earlier.
+func (l *voteLog) flush() error {
+	l.mu.Unlock()
+	defer l.mu.Lock()
+	if l.flushed != nil {
+		defer l.flushed()
+	}
+	return fault.Around(fault.LogSync, l.frames.file.Sync)
 }
 
 // renew compacts the log. It writes the members, the landmarks, the votes and the newest decisions with their entries
@@ -232,6 +249,8 @@ func (l *voteLog) decision(p place) (message []byte, entries []named, err error)
 
 // begin makes the given owner the only session that may vote, and returns the same records as open().
 func (l *voteLog) begin(owner any) (messages [][]byte, err error) {
+	l.writing.Lock()
+	defer l.writing.Unlock()
 	l.mu.Lock()
 	l.owner = owner
 	l.mu.Unlock()
@@ -257,6 +276,8 @@ func (l *voteLog) open(owner any) (messages [][]byte, err error) {
 
 // vote appends a record of the library, with the entries that it refers to.
 func (l *voteLog) vote(owner any, message []byte, first bool, entries []named) error {
+	l.writing.Lock()
+	defer l.writing.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.owner != owner {
@@ -271,6 +292,8 @@ func (l *voteLog) vote(owner any, message []byte, first bool, entries []named) e
 
 // decide appends a decision, and those of its entries that are not in the log yet.
 func (l *voteLog) decide(d decision, entries []named) error {
+	l.writing.Lock()
+	defer l.writing.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.write(frameDecision, d.message, entries)
@@ -278,6 +301,8 @@ func (l *voteLog) decide(d decision, entries []named) error {
 
 // members logs the members in force after the last decision.
 func (l *voteLog) members(m *members) error {
+	l.writing.Lock()
+	defer l.writing.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.owner = nil // the session of the old members must not vote any more
@@ -286,6 +311,8 @@ func (l *voteLog) members(m *members) error {
 
 // place logs a landmark.
 func (l *voteLog) place(p landmark) error {
+	l.writing.Lock()
+	defer l.writing.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.write(framePlace, p.encode(), nil)
@@ -349,6 +376,8 @@ func (l *voteLog) checkFile() error {
 }
 
 func (l *voteLog) close() error {
+	l.writing.Lock()
+	defer l.writing.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.frames == nil {

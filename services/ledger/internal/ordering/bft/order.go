@@ -28,6 +28,7 @@ type order struct {
 	members  atomic.Pointer[members]
 	applying sync.Mutex    // held while a decision is logged and applied
 	decided  atomic.Uint64 // the last sequence that was logged and applied
+	applies  ordering.Latency
 }
 
 // open opens the log, and applies the decisions that the Applier is missing.
@@ -127,7 +128,9 @@ func (o *order) apply(d decision, entries []named) error {
 		}
 	}
 	if len(batch) > 0 {
+		end := o.applies.Begin()
 		responses, err := o.config.Applier.ApplyBatch(batch)
+		end()
 		if err != nil {
 			return o.fail(err)
 		}

@@ -17,13 +17,19 @@ import (
 //     while a replica complains alone.
 //   - Each expiry starts a sync, which blocks the controller for several round trips and reopens the old view.
 //
+// It also replaces the library's timeouts for a silent leader and an overdue request, which cannot change while the
+// library runs.
+//
 // The pacemaker runs on the supervisor's goroutine and never waits for the library.
 type pacemaker struct {
 	complaint   atomic.Pointer[complaint] // complaint with the highest view that this session has sent
 	viewData    atomic.Pointer[addressed] // last view data that this session has sent
 	inFlight    atomic.Uint64             // the view whose change needs commits for a proposal of an earlier view
 	leaderHeard atomic.Pointer[time.Time] // when the leader last sent a heartbeat or vote in the view that has begun
+	resigned    atomic.Uint64             // the view that a leader has asked for, to end its own view
 
+	view       uint64    // the view whose leader is being timed
+	viewAt     time.Time // when the library was first seen in that view; zero before
 	outvotedAt time.Time // time since which the others have wanted a later view; zero if they do not want one
 	askedAt    time.Time // when the others were last asked for their state
 	laggingAt  time.Time // time since which the library has not been in the view that has begun; zero if it is
@@ -39,12 +45,8 @@ type addressed struct {
 	message *protos.Message
 }
 
-const (
-	// never is a duration that is long enough to disable a timeout of the library.
-	never = 100 * 365 * 24 * time.Hour
-	// maxBackoff bounds the timeout of consecutive view changes, in multiples of Timing.ViewChange.
-	maxBackoff = 4
-)
+// never is a duration that is long enough to disable a timeout of the library.
+const never = 100 * 365 * 24 * time.Hour
 
 // sending notes a message that this replica sends.
 func (p *pacemaker) sending(to uint64, m *protos.Message) {
@@ -61,6 +63,7 @@ func (p *pacemaker) sending(to uint64, m *protos.Message) {
 // pace is called on every tick. It returns the reason if the session must be replaced.
 func (s *session) pace(now time.Time) (why string) {
 	p, at := &s.pacemaker, s.position()
+	timeouts := s.timeouts()
 	// A replica leaves its view on the same evidence as in the library: all the other members of a quorum ask for the
 	// change.
 	switch wanted := s.views.inbox.wanted(s.members.quorum - 1); {
@@ -68,18 +71,21 @@ func (s *session) pace(now time.Time) (why string) {
 		p.outvotedAt = time.Time{}
 	case p.outvotedAt.IsZero():
 		p.outvotedAt = now
-	case now.Sub(p.outvotedAt) > s.timing.Stuck: // the library advances only one view at a time
+	case now.Sub(p.outvotedAt) > timeouts.Stuck: // the library advances only one view at a time
 		return s.jump(viewPromised(wanted))
 	}
 	since := at.promisedAt
 	if !at.changing() {
 		c := p.complaint.Load()
 		if c == nil || c.view <= at.begun {
+			if s.leaderFails(now, at.begun, timeouts) {
+				s.consensus.Complain(at.begun, true)
+			}
 			return s.joinOthers(at)
 		}
 		since = c.at
 		// The library stops voting when it complains. The others keep the complaint, and a new session votes again.
-		if heard := p.leaderHeard.Load(); heard != nil && heard.After(since) && now.Sub(since) > s.timing.Heartbeat &&
+		if heard := p.leaderHeard.Load(); heard != nil && heard.After(since) && now.Sub(since) > timeouts.Heartbeat &&
 			now.Sub(*heard) < s.timing.Heartbeat {
 			return whyAlone
 		}
@@ -92,11 +98,33 @@ func (s *session) pace(now time.Time) (why string) {
 	}
 	if now.Sub(p.askedAt) >= s.timing.Collect {
 		p.askedAt = now
-		limit := time.Duration(min(at.current()-at.begun, maxBackoff)) * s.timing.ViewChange
 		go s.fetchMissed(0) // the next leader refuses view data whose last decision is older than its own
-		go s.resend(at.viewState, at.changing() && now.Sub(since) > limit)
+		go s.resend(at.viewState, at.changing() && now.Sub(since) > timeouts.ViewChange)
 	}
 	return ""
+}
+
+// leaderFails reports whether the leader of a view has stepped down, has been silent for too long, or has left a
+// request pending for too long. Time before the view began does not count.
+func (s *session) leaderFails(now time.Time, view uint64, timeouts Timing) bool {
+	if leader := s.leader(); leader == 0 || leader == s.engine.number {
+		return false
+	}
+	p := &s.pacemaker
+	if p.resigned.Load() == view+1 {
+		return true
+	}
+	if p.viewAt.IsZero() || p.view != view {
+		p.view = view
+		p.viewAt = now
+	}
+	led := now.Sub(p.viewAt)
+	silent := led
+	if heard := p.leaderHeard.Load(); heard != nil {
+		silent = min(led, now.Sub(*heard))
+	}
+	waited := min(led, now.Sub(s.waitingSince(now)))
+	return silent >= timeouts.Heartbeat || waited >= timeouts.Forward+timeouts.Complain
 }
 
 // lags reports whether the library has failed to enter the view that has begun. Its controller is then deadlocked.
@@ -113,7 +141,7 @@ func (s *session) lags(now time.Time) bool {
 	if p.laggingAt.IsZero() {
 		p.laggingAt = now
 	}
-	return now.Sub(p.laggingAt) > s.timing.Stuck
+	return now.Sub(p.laggingAt) > s.timeouts().Stuck
 }
 
 // joinOthers moves the replica to a later view that F+1 others report. It returns the reason for replacing the

@@ -22,7 +22,7 @@ type requests struct {
 
 	mu    sync.Mutex
 	open  map[request]*pendingRequest
-	order []request // pending requests and some finished ones, oldest first
+	order []request // pending requests and some finished ones, oldest first; the first is pending
 	count map[uint64]int
 	done  map[request]struct{} // recently ordered requests, which may still arrive from peers
 	ended []request
@@ -83,6 +83,16 @@ func (r *requests) all() []request { return r.which(func(*pendingRequest) bool {
 // before returns the pending requests that arrived before the given time.
 func (r *requests) before(then time.Time) []request {
 	return r.which(func(w *pendingRequest) bool { return w.at.Before(then) })
+}
+
+// oldest returns when the oldest pending request arrived, or now if there is none.
+func (r *requests) oldest(now time.Time) time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.order) == 0 {
+		return now
+	}
+	return r.open[r.order[0]].at
 }
 
 func (r *requests) which(fits func(*pendingRequest) bool) (list []request) {

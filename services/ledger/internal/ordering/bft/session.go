@@ -26,7 +26,7 @@ type session struct {
 	members   *members
 	at        time.Time     // when it started
 	roundTrip time.Duration // round-trip time when the session started
-	timing    Timing        // timeouts for that round-trip time
+	timing    Timing        // timeouts for that round-trip time, before they grow
 	outboxes  map[uint64]*outbox
 	replaced  chan struct{} // closed when another session has begun
 	ctx       context.Context
@@ -37,9 +37,10 @@ type session struct {
 	pacemaker pacemaker
 	claims    claims
 	progress  progress
-	ready     chan struct{} // closed when the library has started
-	broken    chan string   // receives the reason for replacing the session
-	kept      [][]byte      // the log records that the library starts with
+	proposed  atomic.Pointer[proposed] // the leader's proposal that awaits the first votes
+	ready     chan struct{}            // closed when the library has started
+	broken    chan string              // receives the reason for replacing the session
+	kept      [][]byte                 // the log records that the library starts with
 	recalled  sync.Once
 	delivered atomic.Uint64      // the last decision that the library knows
 	hasSigned context.Context    // done when the library has signed view data, or the session has ended
@@ -235,6 +236,9 @@ func (s *session) take(from uint64, m *protos.Message) {
 	if view, ok := showsLife(m); ok && view == at.begun && from == s.leader() {
 		s.pacemaker.leaderHeard.Store(&now)
 	}
+	if next := m.GetViewChange().GetNextView(); next == at.begun+1 && from == s.leader() {
+		s.pacemaker.resigned.Store(next)
+	}
 	if s.views.inbox.add(from, m, at) && s.ctx.Err() == nil && s.claims.counts(from, m, now) {
 		s.pass(from, m)
 	}
@@ -304,11 +308,13 @@ func (t Timing) library(self uint64, n int) types.Configuration {
 	c.RequestMaxBytes = requestBytes
 	c.RequestBatchMaxInterval = 20 * time.Millisecond
 	c.RequestPoolSize = uint64(maxOwn + n*maxOfPeer + 1)
-	c.RequestForwardTimeout, c.RequestComplainTimeout = t.Forward, t.Complain
-	c.ViewChangeResendInterval, c.ViewChangeTimeout = t.Forward, never // see pacemaker
+	// The pacemaker complains about the leader and times view changes, so the library's timeouts are the longest ones.
+	c.RequestForwardTimeout, c.RequestComplainTimeout = t.Forward, max(t.Complain, maxTimeout)
+	c.ViewChangeResendInterval, c.ViewChangeTimeout = t.Forward, never
+	c.LeaderHeartbeatTimeout = max(t.Heartbeat, maxTimeout)
+	c.LeaderHeartbeatCount = uint64(c.LeaderHeartbeatTimeout / (t.Heartbeat / 10))
 	// Join a view change after F+1 complaints, so that all replicas follow one that has left its view.
 	c.SpeedUpViewChange = true
-	c.LeaderHeartbeatTimeout, c.LeaderHeartbeatCount = t.Heartbeat, 10
 	c.NumOfTicksBehindBeforeSyncing = uint64(max(1, t.Forward/tick)) // a follower then fetches the missing decision
 	c.CollectTimeout = t.Collect
 	c.LeaderRotation, c.DecisionsPerLeader = false, 0

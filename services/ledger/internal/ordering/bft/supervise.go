@@ -81,7 +81,7 @@ func (e *Engine) watch(s *session) (why string) {
 			}
 			s.redeliver()
 			done := e.order.decided.Load() - s.members.since
-			if view, is := s.progress.overdue(now, done, s.timing.Complain); is && s.leader() != e.number {
+			if view, is := s.progress.overdue(now, done, s.timeouts().Complain); is && s.leader() != e.number {
 				s.consensus.Complain(view, false)
 			}
 			if s.forgets(now) {
@@ -109,7 +109,7 @@ func (e *Engine) watch(s *session) (why string) {
 			} else if s.leader() != 0 {
 				go s.repeat()
 				go s.askForViews()
-				go s.fetchMissed(s.timing.Stuck)
+				go s.fetchMissed(s.timeouts().Stuck)
 			}
 		case <-e.ctx.Done():
 			return ""
@@ -123,12 +123,14 @@ const (
 	// maxStalls limits how many times the stall timeout doubles while restarts do not help, for example because too
 	// many replicas are down.
 	maxStalls = 2
+	// maxStall caps the stall timeout. It is below maxPendingTime, after which no request would be pending.
+	maxStall = 2 * maxTimeout
 )
 
 // stalled reports whether a request has waited through several view changes without any decision. It is the last
 // resort against a deadlock of the library that no other check detects.
 func (e *Engine) stalled(s *session, decidedAt, now time.Time) bool {
-	since := now.Add(-stallViews * s.timing.ViewChange << e.stalls)
+	since := now.Add(-min(stallViews*s.timeouts().ViewChange<<e.stalls, maxStall))
 	return decidedAt.Before(since) && len(e.requests.before(since)) > 0
 }
 
