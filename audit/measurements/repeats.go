@@ -5,9 +5,12 @@ package measurements
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/lacre-metrology/lacre/audit/internal/billing"
+	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/sample"
 )
 
 func recordingOf(row *Row, counted bool) billing.Recording {
@@ -25,12 +28,15 @@ func (r *Reader) findRepeats(ctx context.Context, t *Totals) error {
 	if len(t.recordings) == 0 {
 		return nil
 	}
-	// A copy has as many values as its original, so one that overlaps it begins within its length.
-	earliest := t.first.CapturedAtUnixNano
+	// A copy has as many values as its original, but the original may have had a lower rate, and so have lasted longer.
+	rate, err := slowestRate(t.newestRow)
+	if err != nil {
+		return err
+	}
+	longest := durationNano(&sample.Header{SamplesPerChannel: t.mostValues, SampleRateMillihertz: rate})
+	earliest := max(r.options.FromUnixNano-longest, 1) // 0 would mean no bound
 	var latest int64
 	for _, recording := range t.recordings {
-		length := recording.Until - recording.From
-		earliest = min(earliest, recording.From-length)
 		latest = max(latest, recording.Until)
 	}
 	before, err := r.uncounted(ctx, earliest, r.options.FromUnixNano)
@@ -51,6 +57,24 @@ func (r *Reader) findRepeats(ctx context.Context, t *Totals) error {
 		}
 	}
 	return nil
+}
+
+// slowestRate returns the lowest sample rate, in mHz, that the meter of a row has had or is scheduled to have.
+func slowestRate(row *Row) (uint64, error) {
+	rate := row.Measurement.Sample.SampleRateMillihertz
+	if row.Lives == nil {
+		return rate, nil // the row's outcome is unknown, and so is that of the sum
+	}
+	for _, stated := range row.Lives.Meter {
+		statement, err := receipt.DecodeOnMeter(stated.Envelope)
+		if err != nil {
+			return 0, fmt.Errorf("record %d: %w", stated.Index, err)
+		}
+		if version, ok := statement.(interface{ GetSampleRateMillihertz() uint64 }); ok {
+			rate = min(rate, version.GetSampleRateMillihertz())
+		}
+	}
+	return rate, nil
 }
 
 // uncounted returns the recordings that were captured in a time next to the period. If a bound is 0, the period is open

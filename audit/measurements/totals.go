@@ -45,6 +45,8 @@ type Totals struct {
 	first, last *Row
 	counters    Counters
 	recordings  []billing.Recording // of all rows, if there are sums
+	mostValues  uint32              // in one channel of any of those recordings
+	newestRow   *Row                // of the recording that was added last
 }
 
 // Sum is the sum of one value over all summed measurements.
@@ -106,6 +108,8 @@ func (t *Totals) Add(r *Row) error {
 	}
 	if len(t.Sums) > 0 && r.Measurement != nil {
 		t.recordings = append(t.recordings, recordingOf(r, r.summed()))
+		t.mostValues = max(t.mostValues, r.Measurement.Sample.SamplesPerChannel)
+		t.newestRow = r
 	}
 	for i := range t.Sums {
 		if err := t.Sums[i].add(r); err != nil {
