@@ -143,9 +143,11 @@ var Reasons = []Entry{
 			"retention with `lacre network change`."},
 	{reason.EndsDoubt, codes.FailedPrecondition, false,
 		"The parameters would end a doubt about the version that they replace, although they were drafted before that " +
-			"doubt or change nothing on which a value depends.",
+			"doubt or change nothing on which a value depends. Or a correction would return a version to " +
+			"doubted values.",
 		"Draft them again with the current `lacre statement redraft`, which shows the doubt and can carry it, or have " +
-			"the body that raised the doubt end it first."},
+			"the body that raised the doubt end it first. For a correction, first record the doubt that the " +
+			"detail names."},
 	{reason.EvidenceUnreadable, codes.InvalidArgument, true,
 		"The bytes are not evidence sealed to an authority's key in force, or cannot be decrypted with the given key.",
 		"Seal to the evidence key that the network's configuration names; open with the same network, meter, media type " +

@@ -128,6 +128,26 @@ func TestARepairThatWasDraftedBeforeTheDoubtIsRefused(t *testing.T) {
 	}
 }
 
+func TestACorrectionDoesNotRestoreDoubtedValues(t *testing.T) {
+	b := doubtedBench(t, state.RecordVersion)
+	b.ledger.Do(func(n *statetest.Network) { n.NowUnix += 60 })
+	repaired := b.parameters("doubted", statetest.Body(), repair)
+	recorded, err := b.submit(repaired)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.ledger.Do(func(n *statetest.Network) { n.NowUnix += 60 })
+	b.record(b.parameters("doubted", statetest.Body(), func(m *recordv1.MeterParameters) {
+		m.Parameters = []int64{2_000_000, 250}
+	}))
+
+	// Without the repair, the doubted values are followed by a copy.
+	cancellation := b.make(func(n *statetest.Network) []byte {
+		return n.Sign(n.Correction("doubted", recorded.GetIndex()), statetest.Body())
+	})
+	b.wantOutcomes([][]byte{cancellation, b.suspension("sound")}, reason.EndsDoubt, "")
+}
+
 func TestAnUnprovenHistoryStopsOnlyTheParametersAtRisk(t *testing.T) {
 	for name, fault := range map[string]func(*ledgerv1.ListStatementsResponse) error{
 		"no answer": func(*ledgerv1.ListStatementsResponse) error { return errors.New("down") },

@@ -187,10 +187,10 @@ func (t timeline) changesValues(statement uint64) bool {
 	return i > 0 && !t[i].copies(t[i-1])
 }
 
-// hasDoubtedValues reports whether a statement copies the period before it, both as that is now and as it was doubted.
+// hasDoubtedValues reports whether a statement copies the period before it, as that was when it was doubted.
 func (t timeline) hasDoubtedValues(statement uint64) bool {
 	i := t.index(statement)
-	return i > 0 && t[i-1].inDoubt() && t[i].copies(t[i-1]) && t[i].replaced != nil && t[i].copies(*t[i].replaced)
+	return i > 0 && t[i-1].inDoubt() && t[i].replaced != nil && t[i].copies(*t[i].replaced)
 }
 
 // changed means "from this time on, these fields have new values". ended has the reasons of the doubts that the
@@ -216,8 +216,8 @@ func (t timeline) corrected(statement uint64, named fields) timeline {
 }
 
 // rejoined extends the doubts over each change of values in before that turns out to have kept the doubted values. A
-// change stays one if the doubted version is corrected to the new values. A period that is in doubt anyway keeps
-// only its own reasons.
+// change stays one if the doubted version is corrected to the new values, but not if it regains the doubted values
+// after that version was corrected. A period that is in doubt anyway keeps only its own reasons.
 func (t timeline) rejoined(before timeline) timeline {
 	t = slices.Clone(t)
 	var passed []raised
@@ -225,8 +225,12 @@ func (t timeline) rejoined(before timeline) timeline {
 		previous := t[i-1]
 		wasChange := t[i].statement != previous.statement && before.changesValues(t[i].statement)
 		replaced := t[i].replaced
-		doubtedValues := replaced == nil || replaced.statement != previous.statement || t[i].copies(*replaced)
+		follows := replaced != nil && replaced.statement == previous.statement
+		doubtedValues := !follows || t[i].copies(*replaced)
+		regains := follows && doubtedValues && !before.of(t[i].statement).copies(*replaced)
 		switch {
+		case regains:
+			passed = previous.doubtsAbout(previous.statement)
 		case !t[i].copies(previous):
 			passed = nil
 		case wasChange && doubtedValues && previous.copies(before.of(previous.statement)):

@@ -112,7 +112,7 @@ func mayConflict(m proto.Message) bool {
 	case *recordv1.MeterParameters:
 		return true
 	case *recordv1.Correction:
-		return correctsParameters(m)
+		return timeline.CorrectsParameters(m)
 	case *recordv1.Doubt:
 		_, ok := doubtedStatement(m)
 		return ok

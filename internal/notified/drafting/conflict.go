@@ -153,7 +153,7 @@ func (o *overlay) copies() (found []conflict, _ error) {
 // version after them. The version is nil if there is none, and for any other correction.
 func successorOf(t *timeline.Timeline, c *recordv1.Correction) (wrong uint64, next *timeline.Version) {
 	wrong = uint64(slices.Index(t.Meter.GetStatements(), c.GetCorrected().GetIndex()) + 1)
-	if !correctsParameters(c) {
+	if !timeline.CorrectsParameters(c) {
 		return wrong, nil
 	}
 	for _, v := range t.Versions {
@@ -177,10 +177,4 @@ func correctedBy(c *recordv1.Correction) (*envelope.Envelope, error) {
 		return nil, fmt.Errorf("the corrected statement: %w", err)
 	}
 	return record.ToEnvelope(r.GetStatement()), nil
-}
-
-// correctsParameters reports whether a correction replaces or cancels parameters.
-func correctsParameters(c *recordv1.Correction) bool {
-	wrong, err := correctedBy(c)
-	return err == nil && (len(c.GetParameters()) > 0 || wrong.PayloadType == record.TypeMeterParameters)
 }

@@ -1,7 +1,7 @@
 package drafting
 
 import (
-	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -139,45 +139,22 @@ func (o *overlay) restorations() ([]conflict, error) {
 		return nil, nil
 	}
 	correction := o.Corrections[first]
-	losses := o.undoubtedCopies(correction)
-	if len(losses) == 0 {
-		return nil, nil
-	}
-	earlier := slices.DeleteFunc(slices.Concat(o.Chain, o.Corrections), func(st receipt.Stated) bool {
-		return st.Index >= correction.Index
+	pending := o.pending[correction.Envelope.Digest()]
+	r, err := o.RestoredBy(o.id, correction, func(v *timeline.Version) bool {
+		return pending || o.liftedMeanwhile(v, correction)
 	})
-	slices.SortFunc(earlier, func(a, b receipt.Stated) int { return cmp.Compare(a.Index, b.Index) })
-	before, err := timeline.New(earlier)
-	if err != nil {
+	if err != nil || r == nil {
 		return nil, err
 	}
-	wasChange := func(v *timeline.Version) bool {
-		old := before.Numbered(v.Number)
-		return old != nil && !before.Copies(old)
-	}
 
-	for _, h := range losses {
-		if !wasChange(h.To) || !o.Copies(h.To) {
-			continue
-		}
-		missed := &omission{cause: fmt.Errorf("the correction leaves statement %d of meter %s with the values of "+
-			"statement %d, which are in doubt (%q)", h.To.Number, o.id, h.From.Number, h.Reason())}
-		for v := h.To; v != nil && o.Copies(v); v = o.Next(v) {
-			if wasChange(v) {
-				missed.commands = append(missed.commands, timeline.DoubtCommands(o.id, v, h.Lost.Since(v.From))...)
-			}
-		}
-		switch {
-		case o.pending[correction.Envelope.Digest()]:
-			advice := `first record "` + strings.Join(missed.commands, `", then "`) + `", and draft the correction again`
-			return []conflict{refused(missed.cause, advice)}, nil
-		case o.ownDoubtAbout(h.To) && o.pending[o.DoubtAbout(h.To).Envelope.Digest()]:
-			return []conflict{refused(missed.cause, draftDoubtAgain)}, nil
-		default:
-			return []conflict{missed.recorded()}, nil
-		}
+	missed := &omission{errors.New(r.Problem(o.id)), r.Commands}
+	switch {
+	case pending:
+		return []conflict{refused(missed.cause, r.Remedy())}, nil
+	case o.ownDoubtAbout(r.To) && o.pending[o.DoubtAbout(r.To).Envelope.Digest()]:
+		return []conflict{refused(missed.cause, draftDoubtAgain)}, nil
 	}
-	return nil, nil
+	return []conflict{missed.recorded()}, nil
 }
 
 // liftedMeanwhile reports whether the doubts about v were lifted by a statement that was drafted at the same time as a
@@ -186,24 +163,6 @@ func (o *overlay) liftedMeanwhile(v *timeline.Version, correction receipt.Stated
 	doubt := o.DoubtAbout(v)
 	lifted := doubt.Envelope != nil && len(doubt.GetSpans()) == 0
 	return lifted && !v.Carrier && timeline.Concurrent(doubt.Stated, correction)
-}
-
-// undoubtedCopies returns the handovers to the copies that have lost a doubt. It includes the periods that were lifted
-// from a copy without knowledge of a correction, because the copy may have had other values then.
-func (o *overlay) undoubtedCopies(correction receipt.Stated) (losses []timeline.Handover) {
-	for _, v := range o.Versions {
-		h := o.HandoverTo(v)
-		if !h.Copy || v.Carrier {
-			continue
-		}
-		if o.pending[correction.Envelope.Digest()] || o.liftedMeanwhile(v, correction) {
-			h.Lost = h.Spans.Without(o.DoubtAbout(v).GetSpans())
-		}
-		if len(h.Lost) > 0 {
-			losses = append(losses, h)
-		}
-	}
-	return losses
 }
 
 // An omission is a version whose doubts are wrong, with the command lines that repair them.

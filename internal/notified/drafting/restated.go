@@ -162,7 +162,7 @@ func (p past) rebaseDoubt(e *envelope.Envelope, m *recordv1.Doubt) (*envelope.En
 // corrects.
 func (p past) checkCorrection(b batch.Batch, e *envelope.Envelope, m *recordv1.Correction) error {
 	isOwn := func(st receipt.Stated) bool { return st.Envelope.Digest() == e.Digest() }
-	if !correctsParameters(m) || slices.ContainsFunc(p.on(m.GetHeader().GetSubject()), isOwn) {
+	if !timeline.CorrectsParameters(m) || slices.ContainsFunc(p.on(m.GetHeader().GetSubject()), isOwn) {
 		return nil // batch.Again leaves out a recorded one
 	}
 	for _, st := range p.on(record.SubjectMeter(m.GetMeterId())) {

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
+	"maps"
 	"slices"
 
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -39,8 +39,8 @@ func AtRisk(ctx context.Context, register Register, all []*recordv1.MeterParamet
 	return call{}.atRisk(ctx, register, all)
 }
 
-// PendingAtRisk returns the parameters among pending statements that Guard must judge. It is like AtRisk, but also
-// counts the pending doubts and corrections.
+// PendingAtRisk returns the parameters and corrections among pending statements that Guard must judge. For parameters,
+// it is like AtRisk, but also counts the pending doubts and corrections.
 func PendingAtRisk(ctx context.Context, register Register, pending []*envelope.Envelope) (map[*envelope.Envelope]bool,
 	error) {
 	c := sortOut(pending)
@@ -54,7 +54,21 @@ func PendingAtRisk(ctx context.Context, register Register, pending []*envelope.E
 			atRisk[p.Statement] = true
 		}
 	}
+
+	corrected, err := c.correctionsAtRisk(ctx, register)
+	if err != nil {
+		return nil, err
+	}
+	for id := range corrected {
+		atRisk[c.corrections[id]] = true
+	}
 	return atRisk, nil
+}
+
+// MayLoseDoubt reports whether a statement is of a kind that Guard judges: parameters, or a correction of parameters.
+func MayLoseDoubt(e *envelope.Envelope) bool {
+	c := sortOut([]*envelope.Envelope{e})
+	return len(c.parameters) > 0 || len(c.ofParameters) > 0
 }
 
 // atRisk is like AtRisk, but also counts the call's doubts and corrections.
@@ -87,17 +101,22 @@ func (c call) atRisk(ctx context.Context, register Register,
 		if meters[i] == nil {
 			continue
 		}
-		doubts, err := state.GetDoubts(register, replaced[i])
+		doubted, err := c.hasHadDoubt(register, replaced[i])
 		if err != nil {
 			return nil, err
 		}
-		doubted := doubts != nil || c.doubts[record.SubjectDoubt(replaced[i])] != nil
 		corrected := meters[i].GetLastCorrection() != nil || c.corrections[p.GetMeterId()] != nil
 		if doubted || corrected {
 			atRisk[p.GetMeterId()] = meters[i]
 		}
 	}
 	return atRisk, nil
+}
+
+// hasHadDoubt reports whether the ledger or the call has a doubt about a subject, even one that was lifted.
+func (c call) hasHadDoubt(register Register, about string) (bool, error) {
+	doubts, err := state.GetDoubts(register, about)
+	return doubts != nil || c.doubts[record.SubjectDoubt(about)] != nil, err
 }
 
 // subjectBefore returns the subject of the last version that precedes a sequence number and is not a carrier.
@@ -131,7 +150,13 @@ func Candidates(ctx context.Context, register Register, history History, pending
 	if err != nil || len(meters) == 0 {
 		return nil, err
 	}
-	recorded, err := readMeters(ctx, history, meters, call.parameters)
+	subjects := make(map[string][]string)
+	for _, c := range call.parameters {
+		if id := c.Message.GetMeterId(); meters[id] != nil {
+			subjects[id] = append(subjects[id], c.subjects(meters[id])...)
+		}
+	}
+	recorded, err := readMeters(ctx, history, subjects)
 	if err != nil {
 		return nil, fmt.Errorf("read the history of the meters: %w", err)
 	}
@@ -159,14 +184,19 @@ func Candidates(ctx context.Context, register Register, history History, pending
 
 // A call is the pending statements that can change what is in doubt.
 type call struct {
-	parameters  []Candidate
-	doubts      map[string]*envelope.Envelope // the first on each subject
-	corrections map[string]*envelope.Envelope // the first of each meter, by ID
+	parameters   []Candidate
+	doubts       map[string]*envelope.Envelope // the first on each subject
+	corrections  map[string]*envelope.Envelope // the first of each meter, by ID
+	ofParameters map[string]bool               // the IDs of the meters whose correction is about parameters
 }
 
 // sortOut returns the parameters, doubts and corrections among statements.
 func sortOut(statements []*envelope.Envelope) call {
-	c := call{doubts: make(map[string]*envelope.Envelope), corrections: make(map[string]*envelope.Envelope)}
+	c := call{
+		doubts:       make(map[string]*envelope.Envelope),
+		corrections:  make(map[string]*envelope.Envelope),
+		ofParameters: make(map[string]bool),
+	}
 	for _, e := range statements {
 		m, _ := receipt.DecodeOnMeter(e) // any other statement, or a malformed one, ends no doubt.
 		// Ignores governance, modules, canaries, retention, oversight, MeterRegistration, MeterStatus,
@@ -180,7 +210,14 @@ func sortOut(statements []*envelope.Envelope) call {
 			subject := record.SubjectDoubt(m.GetAbout())
 			c.doubts[subject] = cmp.Or(c.doubts[subject], e)
 		case *recordv1.Correction:
-			c.corrections[m.GetMeterId()] = cmp.Or(c.corrections[m.GetMeterId()], e)
+			id := m.GetMeterId()
+			if record.CheckID(id) != nil || c.corrections[id] != nil {
+				continue
+			}
+			c.corrections[id] = e
+			if CorrectsParameters(m) {
+				c.ofParameters[id] = true
+			}
 		}
 	}
 	return c
@@ -195,66 +232,69 @@ func (c call) messages() (all []*recordv1.MeterParameters) {
 
 // upTo returns the pending statements of a meter's timeline, ending with a candidate and numbered from the index next.
 // It returns nil if the candidate is not the meter's next statement.
-func (c call) upTo(candidate Candidate, meter *statev1.Meter, next uint64) (stated []receipt.Stated) {
-	add := func(e *envelope.Envelope) {
-		// Its block is later than the drafting of every pending statement.
-		stated = append(stated, receipt.Stated{Index: next, BlockTimeUnixNano: math.MaxInt64, Envelope: e})
-		next++
-	}
-	id := candidate.Message.GetMeterId()
-	for _, subject := range candidate.subjects(meter) {
-		if doubt := c.doubts[subject]; doubt != nil {
-			add(doubt)
-		}
-	}
-	if correction := c.corrections[id]; correction != nil {
+func (c call) upTo(candidate Candidate, meter *statev1.Meter, next uint64) []receipt.Stated {
+	stated := c.doubtsOn(candidate.subjects(meter), next)
+	next += uint64(len(stated))
+	if correction := c.corrections[candidate.Message.GetMeterId()]; correction != nil {
 		if corrected, err := state.MeterAfter(meter, correction, next); err == nil {
 			meter = corrected
-			add(correction)
+			stated = append(stated, asPending(correction, next))
+			next++
 		}
 	}
 	if _, err := state.MeterAfter(meter, candidate.Statement, next); err != nil {
 		return nil
 	}
-	add(candidate.Statement)
+	return append(stated, asPending(candidate.Statement, next))
+}
+
+// doubtsOn returns the pending doubts on the subjects, numbered from the index next.
+func (c call) doubtsOn(subjects []string, next uint64) (stated []receipt.Stated) {
+	for _, subject := range subjects {
+		if doubt := c.doubts[subject]; doubt != nil {
+			stated = append(stated, asPending(doubt, next))
+			next++
+		}
+	}
 	return stated
 }
 
 // subjects returns the subjects of the meter's timeline once it has the candidate.
 func (c *Candidate) subjects(meter *statev1.Meter) []string {
-	return append(Subjects(c.Message.GetMeterId(), meter), doubtSubject(c.Statement.Digest().Bytes()))
+	own := record.SubjectDoubt(record.SubjectStatement(c.Statement.Digest()))
+	return append(Subjects(c.Message.GetMeterId(), meter), own)
 }
 
 // Subjects returns the subjects of the statements that make up a meter's timeline.
 func Subjects(id string, meter *statev1.Meter) []string {
-	subjects := []string{record.SubjectMeter(id), record.SubjectCorrection(id), doubtSubject(meter.GetRegistration())}
-	for _, v := range meter.GetParameters() {
-		subjects = append(subjects, doubtSubject(v.GetStatement()))
+	subjects := []string{record.SubjectMeter(id), record.SubjectCorrection(id)}
+	for _, about := range versionSubjects(meter) {
+		subjects = append(subjects, record.SubjectDoubt(about))
 	}
 	return subjects
 }
 
-func doubtSubject(statement []byte) string {
-	return record.SubjectDoubt(record.SubjectStatement(digest.Digest(statement)))
+// versionSubjects returns the subjects by which doubts refer to the versions of a meter, which may be nil.
+func versionSubjects(meter *statev1.Meter) []string {
+	if meter == nil {
+		return nil
+	}
+	subjects := []string{record.SubjectStatement(digest.Digest(meter.GetRegistration()))}
+	for _, v := range meter.GetParameters() {
+		subjects = append(subjects, record.SubjectStatement(digest.Digest(v.GetStatement())))
+	}
+	return subjects
 }
 
-// readMeters returns the recorded statements of each meter's timeline, and the doubts about its candidates.
-func readMeters(ctx context.Context, history History, meters map[string]*statev1.Meter,
-	candidates []Candidate) (map[string][]receipt.Stated, error) {
+// readMeters returns the recorded statements on the subjects of each meter, by ID.
+func readMeters(ctx context.Context, history History, meters map[string][]string) (map[string][]receipt.Stated, error) {
 	owners := make(map[string]string) // the meters, by subject
-	var subjects []string
-	for _, c := range candidates {
-		id := c.Message.GetMeterId()
-		if meters[id] == nil {
-			continue
-		}
-		for _, subject := range c.subjects(meters[id]) {
-			if owners[subject] == "" {
-				owners[subject] = id
-				subjects = append(subjects, subject)
-			}
+	for id, subjects := range meters {
+		for _, subject := range subjects {
+			owners[subject] = id
 		}
 	}
+	subjects := slices.Sorted(maps.Keys(owners))
 	stated, err := history(ctx, subjects)
 	if err != nil {
 		return nil, err
@@ -294,15 +334,23 @@ func (h Handover) Doubters(register Register) (bodies []string, _ error) {
 	return bodies, nil
 }
 
-// Guard returns the refusals of the parameters that would lose a doubt, by the digest of their statement. The ledger
-// must accept all the pending statements, because Guard verifies no signature.
+// Guard returns the refusals of the parameters and corrections that would lose a doubt, by the digest of their
+// statement. The ledger must accept all the pending statements, because Guard verifies no signature.
 func Guard(ctx context.Context, register Register, history History,
 	pending []*envelope.Envelope) (map[digest.Digest]*reason.Error, error) {
 	candidates, err := Candidates(ctx, register, history, pending)
 	if err != nil {
 		return nil, err
 	}
+	restorations, err := sortOut(pending).restorations(ctx, register, history)
+	if err != nil {
+		return nil, err
+	}
+
 	refusals := make(map[digest.Digest]*reason.Error)
+	for correction, why := range restorations {
+		refusals[correction.Digest()] = why
+	}
 	for _, c := range candidates {
 		h := c.Handover
 		if len(h.Lost) > 0 {

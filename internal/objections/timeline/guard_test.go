@@ -195,6 +195,7 @@ type call = []*envelope.Envelope
 const (
 	copied   = "changes nothing on which a value depends"
 	unseen   = "was drafted at the same time as that doubt, or before it"
+	restored = "with the values of statement 1, which are in doubt"
 	unsigned = "notified body nc raised the doubt"
 )
 
@@ -320,6 +321,43 @@ var histories = []struct {
 		w.record(w.correction(w.submit(w.parameters(rightSpacing+1)), doubted))
 		return call{w.parameters(rightSpacing)}
 	}, copied},
+	{"a correction of a repair to other values", func(w *world) call {
+		repair := w.repairDoubted()
+		return call{w.correction(repair, w.submit(w.parameters(rightSpacing+1)))}
+	}, ""},
+	{"a correction of a repair to the doubted values", func(w *world) call {
+		repair := w.repairDoubted()
+		return call{w.correction(repair, w.submit(w.parameters(wrongSpacing)))}
+	}, restored},
+	{"a correction to the doubted values in one call with its parameters", func(w *world) call {
+		repair := w.repairDoubted()
+		right := w.parameters(wrongSpacing)
+		return call{right, w.correction(repair, right)}
+	}, restored},
+	{"a correction to the doubted values in one call with their doubt", func(w *world) call {
+		repair := w.repairDoubted()
+		right := w.submit(w.parameters(wrongSpacing))
+		return call{w.doubt(repair, other, always), w.doubt(right, other, always), w.correction(repair, right)}
+	}, ""},
+	{"a correction of a repair to the values that were doubted and then corrected", func(w *world) call {
+		repair := w.repairDoubted()
+		w.submit(w.correction(w.registration, w.submit(w.parameters(rightSpacing+1))))
+		return call{w.correction(repair, w.submit(w.parameters(wrongSpacing)))}
+	}, restored},
+	{"a correction of the doubted version to the values of its repair", func(w *world) call {
+		return call{w.correction(w.registration, w.repairDoubted())}
+	}, ""},
+	{"the cancellation of a repair that is followed by the doubted values", func(w *world) call {
+		repair := w.repairDoubted()
+		w.submit(w.parameters(wrongSpacing))
+		return call{w.correction(repair, nil)}
+	}, restored},
+}
+
+// repairDoubted doubts the registration, and returns the parameters that end the doubt.
+func (w *world) repairDoubted() *envelope.Envelope {
+	w.record(w.doubt(w.registration, other, always))
+	return w.submit(w.parameters(rightSpacing))
 }
 
 func until(unixNano int64) *recordv1.CaptureSpan {
@@ -350,8 +388,11 @@ func TestTheGuardRefusesExactlyWhatWouldBeReportedAsLost(t *testing.T) {
 				for _, loss := range w.timeline().Losses() {
 					causes = append(causes, loss.Cause())
 				}
-				if want == copied || want == unseen {
+				switch want {
+				case copied, unseen:
 					wantCauses = []string{want}
+				case restored:
+					wantCauses = []string{copied}
 				}
 				if !slices.Equal(causes, wantCauses) {
 					t.Errorf("the losses are %q, want %q", causes, wantCauses)
@@ -363,7 +404,9 @@ func TestTheGuardRefusesExactlyWhatWouldBeReportedAsLost(t *testing.T) {
 
 func TestOnlyAMeterAtRiskCostsItsHistory(t *testing.T) {
 	w := newWorld(t, state.RecordVersion)
-	w.submit(w.parameters(wrongSpacing))
+	correction := w.correction(w.registration, w.submit(w.parameters(rightSpacing)))
+	w.reads-- // the test has read the history to draft it
+	w.submit(correction)
 	if w.reads != 0 {
 		t.Errorf("%d reads of the history of a meter without doubts", w.reads)
 	}
@@ -430,15 +473,5 @@ func TestACopyStaysACopyAfterACorrection(t *testing.T) {
 	losses := w.timeline().Losses()
 	if len(losses) != 1 || !strings.Contains(losses[0].Commands("a")[0], "--statement 2 ") {
 		t.Errorf("%d losses, want one that a doubt about statement 2 repairs", len(losses))
-	}
-}
-
-func TestACorrectionThatBringsBackTheDoubtedValuesLosesTheDoubt(t *testing.T) {
-	w := newWorld(t, state.RecordVersion)
-	w.record(w.doubt(w.registration, other, always))
-	repair := w.submit(w.parameters(rightSpacing))
-	w.record(w.correction(repair, w.submit(w.parameters(wrongSpacing))))
-	if losses := w.timeline().Losses(); len(losses) != 1 || losses[0].To.Number != 2 {
-		t.Errorf("%d losses, want one at statement 2", len(losses))
 	}
 }

@@ -38,8 +38,8 @@ type ApprovalServiceClient interface {
 	// SubmitStatement checks a signed statement and submits it to the ledger. Resubmitting a statement returns its
 	// existing index. Refusals: MALFORMED, NOT_CANONICAL, OVERLOADED, NOT_LEADER, NOT_CERTIFIED, and any refusal from
 	// the ledger, such as OUT_OF_SEQUENCE or NOT_AUTHORISED. Parameters get ENDS_DOUBT if they would end a doubt although
-	// they were drafted before it or change nothing on which a value depends, and NOT_READY if the service cannot check
-	// that now.
+	// they were drafted before it or change nothing on which a value depends. So does a correction that would return a
+	// version to doubted values. Both get NOT_READY if the service cannot check that now.
 	SubmitStatement(ctx context.Context, in *SubmitStatementRequest, opts ...grpc.CallOption) (*SubmitStatementResponse, error)
 	// SubmitStatements submits up to 1,000 signed statements into one block, and returns an outcome for each. Repeating
 	// a call is safe. The statements must have different subjects, and a configuration must be submitted alone. If the
@@ -124,8 +124,8 @@ type ApprovalServiceServer interface {
 	// SubmitStatement checks a signed statement and submits it to the ledger. Resubmitting a statement returns its
 	// existing index. Refusals: MALFORMED, NOT_CANONICAL, OVERLOADED, NOT_LEADER, NOT_CERTIFIED, and any refusal from
 	// the ledger, such as OUT_OF_SEQUENCE or NOT_AUTHORISED. Parameters get ENDS_DOUBT if they would end a doubt although
-	// they were drafted before it or change nothing on which a value depends, and NOT_READY if the service cannot check
-	// that now.
+	// they were drafted before it or change nothing on which a value depends. So does a correction that would return a
+	// version to doubted values. Both get NOT_READY if the service cannot check that now.
 	SubmitStatement(context.Context, *SubmitStatementRequest) (*SubmitStatementResponse, error)
 	// SubmitStatements submits up to 1,000 signed statements into one block, and returns an outcome for each. Repeating
 	// a call is safe. The statements must have different subjects, and a configuration must be submitted alone. If the

@@ -8,14 +8,13 @@ import (
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/objections/timeline"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/outcome"
 )
 
-// This file withholds the parameters that would lose a doubt, which the ledger itself accepts
+// This file withholds the parameters and corrections that would lose a doubt, which the ledger itself accepts
 // (docs/adr/0073-a-copied-field-keeps-its-doubts.md).
 
 // guardWait limits how long a call waits for the state and the history of its meters, because its other statements
@@ -29,34 +28,34 @@ func (w withheld) refuse(st *statement, why *reason.Error) {
 	w[st] = &ledgerv1.RecordOutcome{Reason: string(why.Reason), Detail: why.Detail}
 }
 
-// postpone withholds parameters that cannot be checked now.
+// postpone withholds a statement that cannot be checked now.
 func (w withheld) postpone(st *statement, err error) {
-	w.refuse(st, reason.New(reason.NotReady, "cannot check now whether the parameters would end a doubt: %v", err))
+	w.refuse(st, reason.New(reason.NotReady, "cannot check now whether the statement would end a doubt: %v", err))
 }
 
-// unchecked postpones all the given parameters.
-func unchecked(parameters []*statement, err error) withheld {
+// unchecked postpones all the given statements.
+func unchecked(statements []*statement, err error) withheld {
 	w := make(withheld)
-	for _, st := range parameters {
+	for _, st := range statements {
 		w.postpone(st, err)
 	}
 	return w
 }
 
-// guard returns the parameters of a call that would lose a doubt, or that cannot be checked. It never withholds another
-// kind of statement, so a suspension is recorded even if no history can be read.
+// guard returns the parameters of a call, and its corrections of parameters, that would lose a doubt or cannot be
+// checked. It never withholds another kind of statement, so a suspension is recorded even if no history can be read.
 func (s *Server) guard(ctx context.Context, statements []*statement) withheld {
-	parameters := slices.DeleteFunc(slices.Clone(statements), func(st *statement) bool {
-		return st.PayloadType != record.TypeMeterParameters
+	guarded := slices.DeleteFunc(slices.Clone(statements), func(st *statement) bool {
+		return !timeline.MayLoseDoubt(st.Envelope)
 	})
-	if len(parameters) == 0 {
+	if len(guarded) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, guardWait)
 	defer cancel()
 	snapshot, err := s.ledger.Snapshot()
 	if err != nil {
-		return unchecked(parameters, err)
+		return unchecked(guarded, err)
 	}
 
 	var pending []*envelope.Envelope
@@ -65,21 +64,21 @@ func (s *Server) guard(ctx context.Context, statements []*statement) withheld {
 	}
 	atRisk, err := timeline.PendingAtRisk(ctx, snapshot, pending)
 	if err != nil {
-		return unchecked(parameters, err)
+		return unchecked(guarded, err)
 	}
-	parameters = slices.DeleteFunc(parameters, func(st *statement) bool { return !atRisk[st.Envelope] })
-	if len(parameters) == 0 {
+	guarded = slices.DeleteFunc(guarded, func(st *statement) bool { return !atRisk[st.Envelope] })
+	if len(guarded) == 0 {
 		return nil
 	}
 
 	w, err := s.judge(ctx, snapshot, statements, atRisk)
 	if err != nil {
-		return unchecked(parameters, err)
+		return unchecked(guarded, err)
 	}
 	return w
 }
 
-// judge rehearses a whole call, and then reads the history of the meters whose parameters are at risk and would be
+// judge rehearses a whole call, and then reads the history of the meters whose statements are at risk and would be
 // accepted. Only a statement with valid signatures can therefore cause such a read.
 func (s *Server) judge(ctx context.Context, snapshot *follower.Snapshot, statements []*statement,
 	atRisk map[*envelope.Envelope]bool) (withheld, error) {
