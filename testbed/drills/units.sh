@@ -190,6 +190,48 @@ say "8. all stop cleanly"
 inside systemctl stop "${units[@]}"
 for unit in "${units[@]}"; do soon shows "$unit" Result success; soon shows "$unit" ExecMainStatus 0; done
 
+say "8a. the replica waits for the clock, but not for ever"
+inside systemd-analyze verify --man=no /etc/systemd/system/lacre-clock.service
+inside systemd-analyze security --offline=true --threshold=15 --no-pager /etc/systemd/system/lacre-clock.service | tail -n 1
+# The kernel's clock is the host's, so this wrapper replaces the verdict in the real program's answer.
+inside install -m 0755 /dev/stdin /usr/local/bin/timedatectl <<'WRAPPER'
+#!/bin/sh
+answer=$(/usr/bin/timedatectl "$@" | sed -E "s/=(yes|no)\$/=$(cat /run/synchronised)/")
+echo "answered $answer" >&2
+echo "$answer"
+WRAPPER
+printf '[Service]\nExecStart=\nExecStart=sleep infinity\n' | # only the order of the units matters here
+  inside install -D -m 0644 /dev/stdin /run/systemd/system/lacre-ledger@.service.d/idle.conf
+reboot_clock() { # reboot_clock WAIT_SECONDS: stops the replica, and makes the clock unsynchronised
+  inside systemctl stop lacre-ledger@replica-solo lacre-clock
+  inside install -m 0644 /dev/stdin /run/synchronised <<<no
+  printf '[Unit]\nConditionVirtualization=\n[Service]\nEnvironment=WAIT_SECONDS=%d\n' "$1" |
+    inside install -D -m 0644 /dev/stdin /run/systemd/system/lacre-clock.service.d/drill.conf
+  inside systemctl daemon-reload
+}
+logged() { [[ $(inside journalctl --output cat "${@:2}") == *"$1"* ]]; } # logged TEXT [FLAG...]
+reboot_clock 3600
+inside systemctl start --no-block lacre-ledger@replica-solo
+soon logged 'answered NTPSynchronized=no'
+shows lacre-ledger@replica-solo ActiveState inactive
+inside tee /run/synchronised <<<yes
+soon shows lacre-ledger@replica-solo ActiveState active
+
+# This stands for systemd-time-wait-sync on a machine that never synchronises.
+printf '[Unit]\nBefore=time-sync.target\nWants=time-sync.target\n[Service]\nType=oneshot\nExecStart=sleep infinity\n' |
+  inside install -m 0644 /dev/stdin /run/systemd/system/never-synchronised.service
+reboot_clock 1
+inside systemctl stop time-sync.target
+inside systemctl start --no-block never-synchronised lacre-ledger@replica-solo
+soon shows lacre-ledger@replica-solo ActiveState active
+soon logged 'the clock is not synchronised after 1 s' --priority warning
+waited=$(shown lacre-clock InvocationID)
+inside systemctl restart lacre-ledger@replica-solo
+shows lacre-clock InvocationID "$waited" # a restart does not wait again
+inside systemctl stop never-synchronised lacre-ledger@replica-solo
+inside rm /run/systemd/system/lacre-ledger@.service.d/idle.conf
+inside systemctl reset-failed # or these starts would count towards systemd's limit in the next steps
+
 say "9. exit code 5, a newer build is needed: no unit is restarted"
 for unit in "${units[@]}"; do
   inside install -D -m 0644 /dev/stdin "/run/systemd/system/${unit%@*}@.service.d/old.conf" <<'OLD'

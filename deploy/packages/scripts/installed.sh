@@ -11,7 +11,8 @@ done
 
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload
-  running=$(systemctl list-units --plain --no-legend 'lacre-*.service' | while read -r unit _; do printf ' %s' "$unit"; done)
+  running=$(systemctl list-units --plain --no-legend --state=running 'lacre-*.service' |
+    while read -r unit _; do printf ' %s' "$unit"; done)
   if [ -n "$running" ]; then
     echo "lacre: these units keep running the old program until you restart them:$running"
     echo "lacre: restart one machine of the network at a time: systemctl restart UNIT, lacre network wait /var/lib/lacre"

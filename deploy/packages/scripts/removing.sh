@@ -5,7 +5,7 @@ set -e
 case $1 in
   remove | 0)
     if [ -d /run/systemd/system ]; then
-      systemctl stop 'lacre-backup*' 'lacre-monitor*' 'lacre-daily*' 'lacre-feeder*' 'lacre-mirror*'
+      systemctl stop 'lacre-backup*' 'lacre-monitor*' 'lacre-daily*' 'lacre-feeder*' 'lacre-mirror*' 'lacre-clock*'
       systemctl stop 'lacre-public@*' 'lacre-ingest@*' 'lacre-compute@*' 'lacre-approval@*' 'lacre-ledger@*'
     fi
     ;;
