@@ -4,7 +4,7 @@
 #   ORG                 the organisation's id; its nodes have the default ids of `lacre init`, such as replica-ORG
 #   COMPOSE_PROFILES    its roles, separated by commas: replica, endorser, gateway, approval, site, mirror, feeder
 #   LACRE_TAG           the tag of the images (images.sh)
-#   LACRE_ADDRESS       the address of this machine on which the nodes' ports are published
+#   LACRE_ADDRESS       the address of this machine on which the nodes' ports are published; see lacre.sysctl
 #   LACRE_SITE_ADDRESS  the same for the web site and the feeder, which serve plain HTTP; default 127.0.0.1
 #   LACRE_DIR           the organisation's directory; default /var/lib/lacre
 #   LACRE_USER          the owner of that directory; default 65532:65532
