@@ -139,9 +139,10 @@ rolling: build ## upgrade from PREVIOUS, restart nodes and expire certificates u
 ##@ Suites: deployment and operation
 
 .PHONY: compose
-needs.compose := docker.io docker-compose
+needs.compose := docker.io docker-compose iproute2 procps
 compose: images ## test four organisations as four Compose projects
 	testbed/drills/compose.sh bin '$(IMAGE_TAG)'
+	testbed/drills/compose-boot.sh bin '$(IMAGE_TAG)'
 
 .PHONY: units
 needs.units := systemd dbus iproute2 procps sqlite3
