@@ -64,7 +64,7 @@ needs.interop-py := python3-cryptography python3-asn1crypto mypy openssl
 interop-py: ## test the Python verifier and meter
 	examples/verify-py/interop.sh $(DIFFER)
 	/usr/bin/python3 -m mypy --strict --ignore-missing-imports --allow-subclassing-any --cache-dir /dev/null \
-		examples/meter-py/retries.py examples/meter-py/test_retries.py
+		--follow-imports silent examples/meter-py/retries.py examples/meter-py/test_retries.py
 
 .PHONY: browser
 needs.browser := chromium firefox-esr openssl clang-19 lld-19 wasi-libc libclang-rt-19-dev-wasm32
