@@ -92,8 +92,7 @@ func ConfigOf(c ordering.Config) Config {
 }
 
 // Timing holds the engine's time-outs. Raft needs LeaderLease <= Heartbeat <= Election, and Commit must be much
-// shorter than LeaderLease. Heartbeats share the followers' main goroutine with log writes (rule R1), so LeaderLease
-// must exceed the longest usual write of a full message, or leaders step down under load.
+// shorter than LeaderLease. Heartbeat and Election grow during an election among slow disks (adapt.go).
 type Timing struct {
 	// Heartbeat is how long the leader may be silent before a follower starts an election, although the follower may
 	// wait up to three times as long. Heartbeats are sent at a tenth of this interval.

@@ -44,12 +44,6 @@ func (e eager) SetHeartbeatHandler(handle func(hraft.RPC)) {
 	}()
 }
 
-// isHeartbeat tells heartbeats from other messages, as the library does.
-func isHeartbeat(rpc hraft.RPC) bool {
-	m, ok := rpc.Command.(*hraft.AppendEntriesRequest)
-	return ok && m.PrevLogEntry == 0 && len(m.Entries) == 0 && m.LeaderCommitIndex == 0
-}
-
 // hashicorp/raft#695, provoked. A leader that was cut off waits for proposals. The
 // network heals, and its successor's heartbeat comes before anything else. Handled
 // beside the main goroutine it raises the term and makes a follower of the node,

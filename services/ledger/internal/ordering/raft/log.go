@@ -12,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fault"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 )
 
 // logStore is the interface that raft-wal offers: a combined log store and stable store.
@@ -45,6 +46,12 @@ type guardedLog struct {
 	ahead    func(data []byte) // called before an entry for the Applier is stored
 	stored   func()            // called after entries were stored
 	running  atomic.Bool       // whether the library has started, after which only its goroutines write
+
+	appends, votes ordering.Latency         // of appends, and of writes of term or vote
+	appended       func(took time.Duration) // called after each append, once the library runs
+	voted          func()                   // called after each write of term or vote, once the library runs
+
+	removedTo atomic.Uint64 // the last entry of a log that was removed whole; 0 after the next append (tail.go)
 }
 
 func (g *guardedLog) StoreLog(log *hraft.Log) error { return g.StoreLogs([]*hraft.Log{log}) }
@@ -55,21 +62,37 @@ func (g *guardedLog) StoreLogs(logs []*hraft.Log) error {
 			g.ahead(log.Data)
 		}
 	}
+	begun := time.Now()
 	err := g.write("append to the log", func() error {
+		defer g.appends.Begin()()
 		return fault.Around(fault.Append, func() error { return g.logStore.StoreLogs(logs) })
 	})
+	g.removedTo.Store(0)
 	g.stored()
+	if g.running.Load() {
+		g.appended(time.Since(begun))
+	}
 	return err
 }
 
 func (g *guardedLog) Set(key, value []byte) error {
-	return g.write("write of term or vote", func() error { return g.logStore.Set(key, value) })
+	return g.writeVote(func() error { return g.logStore.Set(key, value) })
 }
 
 func (g *guardedLog) SetUint64(key []byte, value uint64) error {
-	return g.write("write of term or vote", func() error {
+	return g.writeVote(func() error {
 		return fault.Around(fault.Term, func() error { return g.logStore.SetUint64(key, value) })
 	})
+}
+
+func (g *guardedLog) writeVote(op func() error) error {
+	end := g.votes.Begin()
+	err := g.write("write of term or vote", op)
+	end()
+	if g.running.Load() {
+		g.voted()
+	}
+	return err
 }
 
 // stableLog adapts guardedLog as the library's store for term and vote. The library panics if it cannot write a
@@ -100,6 +123,10 @@ func (g *guardedLog) GetLog(index uint64, log *hraft.Log) error {
 	if snapshotErr != nil {
 		return snapshotErr
 	}
+	if removed, ok := g.removedEntry(index, covered); ok {
+		*log = removed
+		return nil
+	}
 	if index == 0 || index != covered {
 		return err
 	}
@@ -126,7 +153,14 @@ func (g *guardedLog) DeleteRange(from, to uint64) error {
 	if from > to {
 		return nil
 	}
-	return g.write("truncation of the log", func() error { return g.logStore.DeleteRange(from, to) })
+	if err := g.write("truncation of the log", func() error { return g.logStore.DeleteRange(from, to) }); err != nil {
+		return err
+	}
+	last, err := g.LastIndex()
+	if err == nil && last == 0 && from <= first {
+		g.removedTo.Store(to)
+	}
+	return err
 }
 
 // headLimit returns the last entry that may be removed from the head. Compaction never requests more than the

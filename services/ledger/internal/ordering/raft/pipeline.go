@@ -17,6 +17,7 @@ func (t *transport) AppendEntriesPipeline(id hraft.ServerID,
 	p := &pipeline{
 		AppendPipeline: inner,
 		rewrite:        func(m *hraft.AppendEntriesRequest) *hraft.AppendEntriesRequest { return t.rewrite(id, m) },
+		answered:       func(f hraft.AppendFuture) { t.appendTimes.note(id, f.Start(), f.Request(), f.Response()) },
 		leaderView:     t.leaderView,
 		pollInterval:   t.config.Timing.Commit,
 		beat:           t.beat,
@@ -69,6 +70,7 @@ type leaderView struct {
 type pipeline struct {
 	hraft.AppendPipeline
 	rewrite            func(*hraft.AppendEntriesRequest) *hraft.AppendEntriesRequest
+	answered           func(hraft.AppendFuture) // called with each response
 	leaderView         leaderView
 	pollInterval, beat time.Duration
 	announced          uint64 // the newest commit index sent; owned by the sender
@@ -184,6 +186,7 @@ func (p *pipeline) relay() {
 			if !read {
 				continue
 			}
+			p.answered(answer)
 			select {
 			case p.answers <- answer:
 			case <-p.done:

@@ -52,6 +52,7 @@ func newSender() *sender {
 	s.committed.Store(8)
 	s.last.Store(10)
 	s.pipeline = &pipeline{
+		answered:       func(hraft.AppendFuture) {},
 		AppendPipeline: s.wire,
 		rewrite:        func(m *hraft.AppendEntriesRequest) *hraft.AppendEntriesRequest { return m },
 		leaderView: leaderView{

@@ -1,12 +1,13 @@
 // Package raft orders entries with hashicorp/raft over raft-wal.
 //
 // Source: Ongaro, "Consensus: Bridging Theory and Practice" (2014), as implemented by github.com/hashicorp/raft
-// v1.7.3; architecture, rules R0 to R5; hashicorp/raft#695, #503, #612, #614; rqlite#2747, #2759.
+// v1.7.3; architecture, rules R0 to R5; hashicorp/raft#695, #503, #612, #614, #697; rqlite#2747, #2759.
 //
 // Invariants:
 //   - R0: a message is either attributed to the node whose certificate authenticated its connection, or refused. No
 //     snapshot moves the Applier backwards.
-//   - R1: heartbeats are handled on the library's main goroutine only.
+//   - R1: heartbeats are handled on the library's main goroutine only. While that goroutine is busy, the transport
+//     acknowledges them, and changes no state.
 //   - R2: the log keeps every applied entry until a snapshot covers it, and a different entry at an applied index
 //     stops the node with DATA_LOSS.
 //   - R3: a write to the log that hangs ends the process.
@@ -18,10 +19,6 @@
 // under a Byzantine leader. In those cases rules C1 to C3 keep the ledger safe, but it may stall.
 //
 // Known holes:
-//   - The library handles messages on one goroutine, so a disk that is slow but within the deadline delays
-//     heartbeats. Timing must allow for that.
-//   - A follower whose log tail contradicts a received snapshot keeps the end of that tail in memory, and continues
-//     only after a restart (the library does not reset its last log index).
 //   - Messages are decoded before they are checked, so a registered replica can make another one allocate memory.
 package raft
 
@@ -29,6 +26,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -50,8 +48,11 @@ type Engine struct {
 	transport *transport
 	machine   *machine
 	log       sealedLog
+	guarded   *guardedLog
 	news      notifier // wakes the senders: see pipeline.go
 
+	limp         ordering.LimpWatch
+	electing     atomic.Bool               // a term or a vote was written since a leader was last known
 	transferring atomic.Bool               // a leadership transfer is in progress
 	refusedSince atomic.Pointer[time.Time] // since when a transfer has blocked all calls; nil if none does
 
@@ -127,7 +128,10 @@ func open(ctx context.Context, config Config, seams seams) (_ *Engine, err error
 		fail:     e.fail,
 		ahead:    config.Ahead,
 		stored:   e.news.announce,
+		appended: e.appended,
+		voted:    e.wroteVote,
 	}
+	e.guarded = guarded
 	// The cache keeps the leader from rereading the entries that it just wrote, which it would do once for each
 	// follower and once for itself. The cache is small because an entry may be a megabyte and stays in memory while it
 	// is cached.
@@ -140,16 +144,14 @@ func open(ctx context.Context, config Config, seams seams) (_ *Engine, err error
 	ready := make(chan struct{}) // messages wait until e.raft is set
 	network := e.connect(seams, guarded, ready)
 	e.raft, err = e.start(cached, stableLog{guarded}, snapshots, network)
-	guarded.running.Store(true)
+	guarded.running.Store(err == nil)
 	close(ready)
 	if err != nil {
 		return nil, fmt.Errorf("raft: %w", err)
 	}
 	e.raft.RegisterObserver(hraft.NewObserver(nil, false, e.observe))
 	go e.boundLog()
-	if config.RoundTrip != nil {
-		go e.adapt()
-	}
+	go e.adapt()
 	if seams.opened != nil {
 		seams.opened(e)
 	}
@@ -165,8 +167,21 @@ func (e *Engine) connect(seams seams, log *guardedLog, ready <-chan struct{}) hr
 				return err
 			}
 		}
-		return e.checkRPC(peer, rpc)
+		if err := e.checkRPC(peer, rpc); err != nil {
+			return err
+		}
+		if m, ok := rpc.Command.(*hraft.AppendEntriesRequest); ok {
+			return log.mend(m)
+		}
+		return nil
 	})
+	e.transport.term = func() uint64 {
+		<-ready
+		if e.raft == nil {
+			return math.MaxUint64 // NewRaft failed
+		}
+		return e.raft.CurrentTerm()
+	}
 	e.transport.leaderView = leaderView{
 		changed:      e.news.changed,
 		transferring: e.transferring.Load,
@@ -265,6 +280,7 @@ func (e *Engine) fail(err error) {
 func (e *Engine) observe(o *hraft.Observation) bool {
 	switch o.Data.(type) {
 	case hraft.LeaderObservation, hraft.RaftState:
+		e.retime()
 		e.news.announce()
 		e.Announce()
 	}
@@ -283,16 +299,20 @@ func (e *Engine) IsLeader() bool { return e.raft.State() == hraft.Leader }
 // Recheck implements ordering.Orderer.
 func (e *Engine) Recheck() { e.transport.links.Recheck() }
 
-// TransferLeadership transfers leadership to the most up-to-date other voter. It returns nil if this node is no
-// longer the leader, or was not the leader.
+// TransferLeadership implements ordering.Orderer. The successor is the most up-to-date other voter.
 func (e *Engine) TransferLeadership(ctx context.Context) error {
 	if !e.IsLeader() {
 		return nil
 	}
+	return e.transfer(ctx, e.raft.LeadershipTransfer)
+}
+
+// transfer makes a library call that transfers the leadership, and waits for the result.
+func (e *Engine) transfer(ctx context.Context, call func() hraft.Future) error {
 	e.transferring.Store(true) // the library waits for its senders, so they must not be blocked
 	defer e.transferring.Store(false)
 	e.news.announce()
-	err := e.await(ctx, e.raft.LeadershipTransfer)
+	err := e.await(ctx, call)
 	if err == nil || !e.IsLeader() {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"time"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	hraft "github.com/hashicorp/raft"
@@ -74,10 +75,17 @@ func (t *transport) answer(peer string, conn net.Conn) error {
 // dispatch forwards a message to the library if it passes the check. Only one message per peer waits for the library
 // at a time, however many connections the peer has, so that a Byzantine peer cannot hold up the leader's messages.
 func (t *transport) dispatch(peer string, rpc hraft.RPC) {
+	var late <-chan time.Time
+	if isHeartbeat(rpc) && t.term != nil {
+		late = time.After(t.config.Timing.Heartbeat / 10)
+	}
 	semaphoreOf := t.semaphoreOf(peer)
 	select {
 	case semaphoreOf <- struct{}{}:
 		defer func() { <-semaphoreOf }()
+	case <-late:
+		t.acknowledge(rpc)
+		return
 	case <-t.done:
 		return
 	}
@@ -92,8 +100,31 @@ func (t *transport) dispatch(peer string, rpc hraft.RPC) {
 	}
 	select {
 	case t.rpcs <- rpc:
+	case <-late:
+		t.acknowledge(rpc)
 	case <-t.done:
 	}
+}
+
+// isHeartbeat reports whether a message is a heartbeat, by the library's definition.
+func isHeartbeat(rpc hraft.RPC) bool {
+	m, ok := rpc.Command.(*hraft.AppendEntriesRequest)
+	return ok && m.PrevLogEntry == 0 && len(m.Entries) == 0 && m.LeaderCommitIndex == 0
+}
+
+// acknowledge answers a heartbeat in place of the library, whose main goroutine is busy, usually with a write. The
+// leader would otherwise lose its lease whenever its followers' disks are slow. The answer changes no state here (rule
+// R1), and commits nothing: it only keeps the leader from stepping down. Rule R3 bounds how long a write can hang.
+func (t *transport) acknowledge(heartbeat hraft.RPC) {
+	theirs := heartbeat.Command.(*hraft.AppendEntriesRequest).Term
+	ours := t.term()
+	self := []byte(t.config.NodeID)
+	heartbeat.Respond(&hraft.AppendEntriesResponse{
+		RPCHeader: hraft.RPCHeader{ProtocolVersion: hraft.ProtocolVersionMax, ID: self, Addr: self},
+		Term:      max(ours, theirs),
+		LastLog:   t.leaderView.lastIndex(),
+		Success:   theirs >= ours,
+	}, nil)
 }
 
 // semaphoreOf returns the semaphore that is held while one of the peer's messages is forwarded.

@@ -7,6 +7,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/link"
 )
 
@@ -32,8 +33,12 @@ type transport struct {
 
 	// These are set before the library starts.
 	leaderView leaderView
+	term       func() uint64                                                                // returns the library's current term
 	beat       time.Duration                                                                // pipeline.beat
 	sending    func(peer string, m *hraft.AppendEntriesRequest) *hraft.AppendEntriesRequest // test hook
+
+	appendTimes appendTimes
+	voteAnswers ordering.Latency // of the peers' answers to requests for votes and pre-votes
 
 	done      chan struct{} // closed by Close
 	closeOnce sync.Once
@@ -123,9 +128,11 @@ func (t *transport) SetHeartbeatHandler(func(hraft.RPC)) {}
 // AppendEntries sends entries or a heartbeat and records the peer's progress.
 func (t *transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress, args *hraft.AppendEntriesRequest,
 	resp *hraft.AppendEntriesResponse) error {
+	sent := time.Now()
 	if err := t.NetworkTransport.AppendEntries(id, target, t.rewrite(id, args), resp); err != nil {
 		return err
 	}
+	t.appendTimes.note(id, sent, args, resp)
 	if resp.Success {
 		t.noteLastLog(string(id), resp.LastLog)
 	}
