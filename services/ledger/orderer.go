@@ -106,7 +106,7 @@ func (o *orderer) run(ctx context.Context) error {
 	following.Go(func() { end(o.members.follow(running, engine)) })
 	var unpromised error
 	following.Go(func() { unpromised = o.startup.keepAsking(running); end(unpromised) })
-	following.Go(func() { o.probes.run(running, o.members.ledger, o.members.addresses.peers, o.config.Links) })
+	following.Go(func() { o.probes.run(running, o.members.ledger, o.members.addresses.peers, o.config.Links, engine) })
 	following.Go(func() { o.promises.run(running, o.members.ledger, o.members.addresses.peers) })
 	err = engine.Run(running)
 	end(nil)

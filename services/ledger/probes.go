@@ -10,7 +10,10 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/link"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/peers"
 )
@@ -63,7 +66,9 @@ func (p *probes) update(id string, change func(*probed)) {
 }
 
 // run probes the other replicas of the configuration until ctx ends.
-func (p *probes) run(ctx context.Context, l *localLedger, others *peers.Peers, config link.Config) {
+func (p *probes) run(
+	ctx context.Context, l *localLedger, others *peers.Peers, config link.Config, engine ordering.Orderer,
+) {
 	config.Listener = noListener{}
 	links := link.New(config, nil)
 	var probing sync.WaitGroup
@@ -97,7 +102,35 @@ func (p *probes) run(ctx context.Context, l *localLedger, others *peers.Peers, c
 			for id, a := range answers {
 				p.update(id, func(found *probed) { found.cannotConnect = a.GetUnreachable() })
 			}
+			if engine.IsLeader() && noneCanConnect(network, answers) {
+				stepDown(ctx, engine, config.Log)
+			}
 		})
+	}
+}
+
+// noneCanConnect reports whether more than F other replicas have answered, and none of them can connect to this one.
+func noneCanConnect(network *state.Config, answers map[string]*replicav1.PositionResponse) bool {
+	failing := 0
+	for id, a := range answers {
+		if network.Replica(id) == nil {
+			continue
+		}
+		if !a.GetUnreachable() {
+			return false
+		}
+		failing++
+	}
+	return failing > tlog.MaxFaulty(len(network.Message.GetReplicas()))
+}
+
+// stepDown ends the leadership of a replica that accepts no connections. Over Raft it would keep leading, because the
+// leader opens all connections, but no replica could forward a submission to it. Its successor accepts at least this
+// replica's connections, so the leadership does not go round.
+func stepDown(ctx context.Context, engine ordering.Orderer, log *slog.Logger) {
+	log.WarnContext(ctx, "stepping down as the leader, because no other replica can connect to this one")
+	if err := engine.TransferLeadership(ctx); err != nil && ctx.Err() == nil {
+		log.WarnContext(ctx, "cannot step down as the leader", "error", err)
 	}
 }
 

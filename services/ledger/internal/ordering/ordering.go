@@ -55,6 +55,10 @@ type Orderer interface {
 	// context's error.
 	Barrier(ctx context.Context) error
 
+	// TransferLeadership asks another node to lead. It returns nil if this node is not the leader, or is about to be
+	// replaced.
+	TransferLeadership(ctx context.Context) error
+
 	// Follow tells the engine which nodes take part (rule C6: the certified configuration decides, and the engine
 	// follows). Call it on every node, and repeat the call after an error and for as long as the roster is in
 	// force, because the node that has to make a change may be a different one later. It returns nil if this node

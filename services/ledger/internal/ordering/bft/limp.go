@@ -1,6 +1,7 @@
 package bft
 
 import (
+	"context"
 	"time"
 
 	protos "github.com/hyperledger-labs/SmartBFT/smartbftprotos"
@@ -37,4 +38,12 @@ func (s *session) notePrepared() {
 	s.engine.config.Log.Warn("ordering: stepping down as the leader, because this replica's disk is slow",
 		"write", p.wrote, "followers", followers)
 	go s.consensus.Complain(p.view, true) // the library may hold its lock while it waits for this goroutine
+}
+
+// TransferLeadership implements ordering.Orderer. The successor is the leader of the next view.
+func (e *Engine) TransferLeadership(context.Context) error {
+	if s := e.sessions.present.Load(); s != nil && s.leader() == e.number {
+		s.consensus.Complain(s.views.load().begun, true)
+	}
+	return nil
 }
