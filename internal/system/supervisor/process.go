@@ -17,8 +17,9 @@ type Process struct {
 	err     error         // the result of command.Wait; written before done is closed
 }
 
-// Spawn starts a command, appends its standard error to a log file, and waits for it in the background. If ended is
-// not nil, it is called once when the process has exited, and returns before the methods of Process report the exit.
+// Spawn starts a command, and waits for it in the background. It appends the standard error to a log file, unless
+// command.Stderr is set. If ended is not nil, it is called once when the process has exited, and returns before the
+// methods of Process report the exit.
 func (s *Starter) Spawn(command *exec.Cmd, log string, ended func(*os.ProcessState)) (*Process, error) {
 	if err := os.MkdirAll(filepath.Dir(log), 0o700); err != nil {
 		return nil, err
@@ -28,7 +29,9 @@ func (s *Starter) Spawn(command *exec.Cmd, log string, ended func(*os.ProcessSta
 		return nil, err
 	}
 	defer file.Close() //nolint:errcheck // the process has its own descriptor.
-	command.Stderr = file
+	if command.Stderr == nil {
+		command.Stderr = file
+	}
 	if err := s.Start(command); err != nil {
 		return nil, err
 	}
