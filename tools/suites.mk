@@ -281,6 +281,11 @@ robustness: robustness-programs ## inject faults for DURATION (default: 60s) usi
 	go test -tags robustness -count=1 -run WhileTheLeaderLies ./services/ledger/internal/ordering/bft
 	bin/robustness/robustness -bin bin/robustness -duration $(DURATION) $(addprefix -seed ,$(SEED)) $(ROBUSTNESS)
 
+.PHONY: limping
+needs.limping := spin gcc
+limping: robustness-programs ## check progress while a fault lasts, with ten seeds from SEED (default: random) on each engine
+	bin/robustness/robustness -bin bin/robustness -limping $(addprefix -seed ,$(SEED)) $(ROBUSTNESS)
+
 .PHONY: histories
 needs.histories := openssl strace
 histories: build ## run the runbooks in HISTORIES (default: 4) random orders from SEED, or in the one HISTORY
@@ -295,7 +300,7 @@ simulation: ## simulate every pair of runbooks and HISTORIES (default: 100) more
 
 .PHONY: campaigns
 needs.campaigns := spin gcc openssl strace
-campaigns: ## run the long pre-release suites (tamper, join, soak, histories, simulation, robustness, fuzz-campaign); takes several hours
+campaigns: ## run the long pre-release suites (tamper, join, soak, histories, simulation, robustness, limping, fuzz-campaign); takes several hours
 	$(MAKE) tamper
 	$(MAKE) join
 	$(MAKE) soak
@@ -304,6 +309,7 @@ campaigns: ## run the long pre-release suites (tamper, join, soak, histories, si
 	$(MAKE) robustness DURATION=60m
 	$(MAKE) robustness DURATION=30m ROBUSTNESS='-round-trip 300ms -loss 0.02'
 	$(MAKE) robustness DURATION=20m ROBUSTNESS='-ordering bft -replicas 7 -lineup liars'
+	$(MAKE) limping ROBUSTNESS='-seeds 40'
 	$(MAKE) fuzz-campaign
 
 ##@ Suites: speed and size

@@ -35,7 +35,7 @@ func (n *network) exposed(ctx context.Context, s *striker, r *result) error {
 }
 
 func (n *network) exposedOne(ctx context.Context, s *striker, r *result, liar string) error {
-	if lineupOf(r.Seed) == mixed || n.processes[liar].isLost() {
+	if r.Lineup == mixed.String() || n.processes[liar].isLost() {
 		// The liar's counters were lost with its process, and its lies may have reached no replica. A misled replica
 		// exits when it notices. Honest replicas must not be reported.
 		if misled := s.doomed(); misled != "" && !slices.Contains(n.good(), misled) {

@@ -20,7 +20,33 @@ const maxEndorsersEach = 4
 type layout struct {
 	replicas      int
 	endorsersEach int // endorsers in each endorsing organisation
+	// limping indicates a network for limping histories. It has a second gateway, logs that go through pipes, a fleet
+	// of the SDK's meters, and lighter traffic.
+	limping bool
 	distance
+}
+
+func (l layout) gateways() int {
+	if l.limping {
+		return 2
+	}
+	return 1
+}
+
+// pace returns a client's pause between two requests, given its usual length.
+func (l layout) pace(milliseconds int) time.Duration {
+	if l.limping {
+		milliseconds *= 3
+	}
+	return time.Duration(milliseconds) * time.Millisecond
+}
+
+// fieldMeters returns the ids of the meters that use the SDK.
+func (l layout) fieldMeters() []string {
+	if l.limping {
+		return []string{balancedMeter, listMeter, smallMeter}
+	}
+	return []string{foundingMeter}
 }
 
 func (l layout) check() error {
@@ -29,6 +55,8 @@ func (l layout) check() error {
 		return fmt.Errorf("-replicas is %d, want 4 or 7", l.replicas)
 	case l.endorsersEach < 1 || l.endorsersEach > maxEndorsersEach:
 		return fmt.Errorf("-endorsers-each is %d, want 1 to %d", l.endorsersEach, maxEndorsersEach)
+	case l.limping && l.endorsersEach < 2:
+		return fmt.Errorf("-endorsers-each is %d, but -limping needs 2 or more", l.endorsersEach)
 	case l.roundTrip < 0:
 		return fmt.Errorf("-round-trip is %v, want 0 or more", l.roundTrip)
 	case !(l.loss >= 0 && l.loss < 1):

@@ -15,6 +15,9 @@
 //   - A lying leader. With BFT, it equivocates, censors, stays silent, or sends invalid messages, cosignatures,
 //     refusals or receipts. The network must recover without an operator.
 //
+// With -limping, a seed instead has one lasting fault that leaves a quorum able to make progress (limping.go), and
+// three meters of the SDK run too (fleet.go). Every sample must get its receipt before that fault is healed.
+//
 // The flag -loss simulates loss by a further delay, unlike `make links`.
 //
 // Invariants, each checked after every seed:
@@ -77,6 +80,9 @@ func main() {
 	flag.Float64Var(&o.layout.loss, "loss", 0, "share of the writes between organisations that need a retransmission")
 	flag.StringVar(&o.report, "report", "", "append a line of JSON for each seed to this file")
 	flag.StringVar(&o.scenario, "scenario", "", "one fault at the leader instead of a schedule: "+scenarios)
+	flag.BoolVar(&o.layout.limping, "limping", false,
+		"check progress while a fault lasts; each seed runs on both engines, and -seeds defaults to 10")
+	flag.IntVar(&o.jobs, "jobs", 5, "number of limping histories that run at a time")
 	flag.BoolVar(&o.plan, "plan", false, "print the seed's schedule and exit")
 	flag.BoolVar(&o.verbose, "v", false, "print each fault")
 	flag.Parse()
@@ -92,7 +98,7 @@ func main() {
 // options are the flags.
 type options struct {
 	seed             uint64
-	seeds            int
+	seeds, jobs      int
 	duration, each   time.Duration
 	bin, dir, report string
 	scenario         string
@@ -111,8 +117,15 @@ func (o options) run(ctx context.Context) (err error) {
 	if err := o.layout.check(); err != nil {
 		return err
 	}
+	if o.layout.limping && o.lineup+o.scenario != "" {
+		return errors.New("-limping has its own faults: leave out -lineup and -scenario")
+	}
 	if o.plan {
-		for _, f := range schedule(o.seed, o.each, o.layout.nodes(), o.engine(o.seed)) {
+		faults := schedule(o.seed, o.each, o.layout.nodes(), o.engine(o.seed))
+		if o.layout.limping {
+			faults = limpingSchedule(o.seed, o.layout.nodes())
+		}
+		for _, f := range faults {
 			fmt.Println(f)
 		}
 		return nil
@@ -138,14 +151,31 @@ func (o options) run(ctx context.Context) (err error) {
 		return err
 	}
 	started := time.Now()
+	run := o.runSeeds
+	if o.layout.limping {
+		run = o.runLimping
+	}
+	all, err := run(ctx)
+	if err != nil {
+		return err
+	}
+	summarise(all, time.Since(started))
+	total := len(all)
+	if bad := slices.DeleteFunc(all, func(r *result) bool { return len(r.Violations) == 0 }); len(bad) > 0 {
+		return fmt.Errorf("%w in %d of %d seeds; their files are in %s", errViolations, len(bad), total, o.dir)
+	}
+	return nil
+}
+
+// runSeeds runs one seed after another, on one network for each engine.
+func (o options) runSeeds(ctx context.Context) (all []*result, err error) {
+	started := time.Now()
 	networks := make(map[notation.Engine]*network)
 	defer func() {
 		for _, n := range networks {
 			err = errors.Join(err, n.close())
 		}
 	}()
-	var all []*result
-	bad := 0
 	for seed := o.seed; o.seeds > 0 && len(all) < o.seeds ||
 		o.seeds == 0 && (len(all) == 0 || time.Since(started) < o.duration-o.each); seed++ {
 		if o.lineup != "" && lineupOf(seed).String() != o.lineup {
@@ -153,39 +183,39 @@ func (o options) run(ctx context.Context) (err error) {
 		}
 		n, err := o.network(ctx, networks, o.engine(seed))
 		if err != nil {
-			return err
+			return nil, err
 		}
 		faults := schedule(seed, o.each, n.layout.nodes(), n.ordering)
 		if o.scenario != "" {
 			if faults, err = scenario(o.scenario, o.each); err != nil {
-				return err
+				return nil, err
 			}
 		}
-		r, err := n.one(ctx, seed, faults, o.each, func(format string, args ...any) {
-			if o.verbose {
-				fmt.Printf("  "+format+"\n", args...)
-			}
-		})
+		r, err := n.one(ctx, seed, faults, o.each, o.sayer(""))
 		if err != nil {
-			return errors.Join(fmt.Errorf("seed %d: %w", seed, err), n.keep(seed))
+			return nil, errors.Join(fmt.Errorf("seed %d: %w", seed, err), n.keep(seed))
 		}
 		all = append(all, r)
 		if len(r.Violations) > 0 {
-			bad++
 			if err := n.keep(seed); err != nil {
-				return err
+				return nil, err
 			}
 		}
 		r.print()
 		if err := o.note(r); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	summarise(all, time.Since(started))
-	if bad > 0 {
-		return fmt.Errorf("%w in %d of %d seeds; their files are in %s", errViolations, bad, len(all), o.dir)
+	return all, nil
+}
+
+// sayer returns a function that prints a line after a prefix, if -v is set.
+func (o options) sayer(prefix string) func(string, ...any) {
+	return func(format string, args ...any) {
+		if o.verbose {
+			fmt.Printf("  "+prefix+format+"\n", args...)
+		}
 	}
-	return nil
 }
 
 // engine returns the ordering engine for a seed. A scenario uses Raft unless -ordering is set.
@@ -239,10 +269,14 @@ func (o options) note(r *result) error {
 	if err != nil {
 		return err
 	}
-	f, err := os.OpenFile(o.report, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644) //nolint:gosec // the report is not secret.
+	return appendTo(o.report, append(line, '\n'))
+}
+
+func appendTo(path string, text []byte) error {
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644) //nolint:gosec // not secret.
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(append(line, '\n'))
+	_, err = f.Write(text)
 	return errors.Join(err, f.Close())
 }

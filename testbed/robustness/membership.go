@@ -83,7 +83,7 @@ func (n *network) planSpare(ctx context.Context, o *operator) error {
 	return nil
 }
 
-func writeConfig(path string, c *replica.Config) error {
+func writeConfig(path string, c any) error {
 	text, err := config.Example(c)
 	if err != nil {
 		return err

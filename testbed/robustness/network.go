@@ -43,8 +43,8 @@ type network struct {
 	starter   supervisor.Starter
 	outages   outages
 	meters    []*signer
-	field     *signer  // see fieldMeter
-	vectors   [][]byte // encoded raw vectors; samples has their lengths
+	field     map[string]*signer // by id; see fieldMeter
+	vectors   [][]byte           // encoded raw vectors; samples has their lengths
 	samples   []int
 }
 
@@ -52,7 +52,7 @@ type network struct {
 // template from which each seed starts.
 func found(ctx context.Context, bin, dir string, ordering notation.Engine, l layout) (_ *network, err error) {
 	n := &network{ordering: ordering, layout: l, bin: bin, dir: dir, processes: make(map[string]*process),
-		toSpare: make(map[string]replica.Peer)}
+		toSpare: make(map[string]replica.Peer), field: make(map[string]*signer)}
 	o := &operator{network: n, say: func(string, ...any) {}}
 	defer func() {
 		if err != nil {
@@ -61,7 +61,7 @@ func found(ctx context.Context, bin, dir string, ordering notation.Engine, l lay
 	}()
 	shape := devnet.DefaultShape()
 	shape.Ordering, shape.Replicas = ordering, l.replicas
-	if n.Network, err = devnet.CreateScaled(n.live(), shape, 1, l.endorsersEach, time.Now()); err != nil {
+	if n.Network, err = devnet.CreateScaled(n.live(), shape, l.gateways(), l.endorsersEach, time.Now()); err != nil {
 		return nil, err
 	}
 	if n.networkID, err = digest.Parse(n.NetworkID); err != nil {
@@ -76,6 +76,11 @@ func found(ctx context.Context, bin, dir string, ordering notation.Engine, l lay
 	for _, node := range n.Nodes {
 		if !leftOut(node.ID) {
 			n.processes[node.ID] = &process{node: node, network: n, absent: node.ID == spare}
+		}
+	}
+	if l.limping {
+		if err := errors.Join(n.pipeLogs(), n.hideGateways()); err != nil {
+			return nil, err
 		}
 	}
 	if err := n.interpose(); err != nil {
@@ -100,6 +105,16 @@ func (n *network) live() string     { return filepath.Join(n.dir, "net") }
 func (n *network) template() string { return filepath.Join(n.dir, "template") }
 func (n *network) logPath(id string) string {
 	return filepath.Join(n.live(), "logs", id+".log")
+}
+
+// pipeLogs makes each process log through a pipe.
+func (n *network) pipeLogs() (err error) {
+	for id, p := range n.processes {
+		if p.log, err = newLogPipe(n.logPath(id)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // renew replaces the last seed's files with the template.
@@ -228,7 +243,10 @@ func (n *network) stop(ids []string) error {
 func (n *network) close() error {
 	var failures []error
 	for _, p := range n.processes {
-		p.kill()
+		p.lose() // a restart may be pending
+		if p.log != nil {
+			failures = append(failures, p.log.close())
+		}
 	}
 	for _, l := range n.links {
 		failures = append(failures, l.Close())

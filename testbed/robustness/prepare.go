@@ -34,22 +34,26 @@ func (n *network) prepare(ctx context.Context) error {
 	if err := n.approve(ctx, client); err != nil {
 		return err
 	}
-	if n.field, err = newSigner("meter-field"); err != nil {
-		return err
+	var height uint64
+	register := func(id string) (*signer, error) {
+		s, err := newSigner(id)
+		if err != nil {
+			return nil, err
+		}
+		height, err = n.Register(ctx, client, devnet.Simulated(s.id, s.key.Public(), s.tls))
+		return s, err
 	}
-	height, err := n.Register(ctx, client, devnet.Simulated(n.field.id, n.field.key.Public(), n.field.tls))
-	if err != nil {
-		return err
+	for _, id := range n.layout.fieldMeters() {
+		if n.field[id], err = register(id); err != nil {
+			return err
+		}
 	}
 	for i := range honestMeters + 1 {
-		s, err := newSigner(fmt.Sprintf("meter-%02d", i+1))
+		s, err := register(fmt.Sprintf("meter-%02d", i+1))
 		if err != nil {
 			return err
 		}
 		n.meters = append(n.meters, s)
-		if height, err = n.Register(ctx, client, devnet.Simulated(s.id, s.key.Public(), s.tls)); err != nil {
-			return err
-		}
 	}
 	if err := n.simulate(); err != nil {
 		return err

@@ -26,6 +26,7 @@ const restartDelay = time.Second
 type process struct {
 	node    devnet.Node
 	network *network
+	log     *logPipe // nil if it writes directly to its log file
 
 	mu      sync.Mutex
 	env     []string            // additional environment for the next start
@@ -33,6 +34,7 @@ type process struct {
 	asked   bool                // the suite killed it or told it to exit
 	frail   bool                // a disk fault was injected since its start, so exit codes 1 and 3 are expected
 	failed  int                 // how often it exited that way
+	hangs   bool                // a lasting fault may keep a write from finishing, so it may exit under rule R3
 	// A kill failpoint was set since its start, so death by a signal is expected at any time.
 	struck bool
 	held   bool // it exited with DATA_LOSS and must not be restarted
@@ -91,6 +93,27 @@ func (p *process) doom(fault string) error {
 	err := p.launch()
 	p.env, p.struck = nil, true
 	return err
+}
+
+// setEnv sets the additional environment for later starts.
+func (p *process) setEnv(env ...string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.env = env
+}
+
+// mayHang allows the process to exit under rule R3 from now on. It is then restarted.
+func (p *process) mayHang() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.hangs = true
+}
+
+// failures returns how often the process was restarted after an expected failure.
+func (p *process) failures() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.failed
 }
 
 // renew resets the process's state for the next seed.
@@ -174,6 +197,9 @@ func (p *process) launch() (err error) {
 	program, config := filepath.Join(n.bin, devnet.Program(p.node.Role)), founding.ConfigPath(n.Dir, p.node.ID)
 	command := exec.Command(program, "-config", config) //nolint:gosec // our own program.
 	command.Env = append(append(os.Environ(), "LACRE_FAULT_SOCKET="+p.socket(), "LACRE_STEPS="+n.stepsPath()), p.env...)
+	if p.log != nil {
+		command.Stderr = p.log.writer
+	}
 	if p.current, err = n.starter.Spawn(command, n.logPath(p.node.ID), p.exited); err != nil {
 		return fmt.Errorf("start %s: %w", p.node.ID, err)
 	}
@@ -198,7 +224,7 @@ func (p *process) exited(state *os.ProcessState) {
 	case code == exitRetired && p.leaving:
 		p.retired++
 	case p.asked || p.struck && code < 0:
-	case p.frail && (code == exitFailed || code == exitHung):
+	case p.frail && (code == exitFailed || code == exitHung), p.hangs && code == exitHung:
 		p.failed++
 		// Restart it as a service manager would. A failed start shows up when the node is needed.
 		time.AfterFunc(restartDelay, func() { _ = p.start() })

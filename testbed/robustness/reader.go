@@ -56,7 +56,7 @@ func statusOf(ctx context.Context, replica ledgerv1.LedgerServiceClient) (*ledge
 // read reads until ctx ends.
 func (r *reader) read(ctx context.Context) {
 	t := r.traffic
-	for devnet.Pause(ctx, time.Duration(20+r.random.IntN(100))*time.Millisecond) == nil {
+	for devnet.Pause(ctx, t.network.layout.pace(20+r.random.IntN(100))) == nil {
 		m := t.network.meters[r.random.IntN(len(t.network.meters))].id
 		newest := r.counters(m)
 		if newest == 0 {

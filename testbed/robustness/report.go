@@ -21,6 +21,13 @@ func (r *result) print() {
 			"settled in %.1f s (answered in %.1f), first write after a leader's death %v ms, %.1f s\n",
 		r.Seed, r.Lineup, r.Ordering, verdict, r.Faults, r.Acknowledged, r.Sent, r.Blocks, r.Steps, r.History.Operations,
 		r.SettleSeconds, r.Answered, r.FirstWrites, r.Seconds)
+	if r.Lasting != "" {
+		fmt.Printf("  %s; longest from submission to receipt %d ms, %d restarts under rule R3\n", r.Lasting,
+			r.LongestMs, r.Restarts)
+	}
+	if r.Latency != nil {
+		fmt.Printf("  %s\n", r.Latency)
+	}
 	if r.Liar != "" {
 		fmt.Printf("  %s lied (%s); first write after it began %d ms, longest from submission to receipt %d ms\n", r.Liar,
 			strings.Join(r.Lies, ", "), r.LiedMs, r.LongestMs)
@@ -71,6 +78,21 @@ func (r *result) waits(s *striker, acks []acknowledged) {
 	}
 	if first := firstReceipt(acks, s.lied); !s.lied.IsZero() && !first.IsZero() {
 		r.LiedMs = first.Sub(s.lied).Milliseconds()
+	}
+}
+
+// limped records the lasting fault of a history that began at the given time, and its effect.
+func (r *result) limped(s *striker, faults []fault, began time.Time) {
+	at := slices.IndexFunc(faults, func(f fault) bool { return f.Lasting })
+	if at < 0 {
+		return
+	}
+	r.Lasting = faults[at].String()
+	for _, p := range s.network.processes {
+		r.Restarts += p.failures()
+	}
+	if slices.Contains(s.network.replicas(), s.limping) {
+		r.Latency = latencyOf(s.traffic.acks, began)
 	}
 }
 

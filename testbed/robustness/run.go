@@ -43,13 +43,16 @@ type result struct {
 	// The replica that was sent different entries and exited with DATA_LOSS.
 	Misled string `json:"misled,omitempty"`
 	// The replicas that honest replicas reported with valid evidence.
-	DoubleSigner string   `json:"double_signer,omitempty"`
-	Damaged      string   `json:"damaged,omitempty"`    // the replica whose stored bytes were altered
-	Altered      []string `json:"altered,omitempty"`    // where the bytes were altered
-	FoundBy      string   `json:"found_by,omitempty"`   // what detected the damage
-	Membership   string   `json:"membership,omitempty"` // the change that was made
-	Recovered    string   `json:"recovered,omitempty"`  // how root keys continued the ledger, if they had to
-	Violations   []string `json:"violations,omitempty"`
+	DoubleSigner string       `json:"double_signer,omitempty"`
+	Damaged      string       `json:"damaged,omitempty"`    // the replica whose stored bytes were altered
+	Altered      []string     `json:"altered,omitempty"`    // where the bytes were altered
+	FoundBy      string       `json:"found_by,omitempty"`   // what detected the damage
+	Membership   string       `json:"membership,omitempty"` // the change that was made
+	Recovered    string       `json:"recovered,omitempty"`  // how root keys continued the ledger, if they had to
+	Lasting      string       `json:"lasting,omitempty"`    // the fault of a limping history
+	Restarts     int          `json:"restarts,omitempty"`   // after exits under rule R3 in a limping history
+	Latency      *limpLatency `json:"latency,omitempty"`    // if one replica limped
+	Violations   []string     `json:"violations,omitempty"`
 }
 
 // check records an error, after a prefix, as a violation.
@@ -71,6 +74,9 @@ func (n *network) one(ctx context.Context, seed uint64, faults []fault, duration
 	say func(string, ...any)) (*result, error) {
 	started := time.Now()
 	r := &result{Seed: seed, Ordering: n.ordering.String(), Lineup: lineupOf(seed).String()}
+	if n.layout.limping {
+		r.Lineup = "limping"
+	}
 	if err := n.renew(); err != nil {
 		return nil, err
 	}
@@ -85,7 +91,7 @@ func (n *network) one(ctx context.Context, seed uint64, faults []fault, duration
 	if err := n.startAll(ready); err != nil {
 		return nil, err
 	}
-	t := &traffic{network: n, history: newHistory()}
+	t := &traffic{network: n, history: newHistory(), fleet: new(fleet), open: make(map[*shot]bool)}
 	s, err := n.load(ctx, t, r, seed, faults, duration, say)
 	if err != nil {
 		return nil, err
@@ -153,13 +159,23 @@ func (n *network) load(ctx context.Context, t *traffic, r *result, seed uint64, 
 	defer cancelPatience()
 	n.changing.Store(slices.ContainsFunc(faults, func(f fault) bool { return f.Kind == member || f.Kind == conflict }))
 	if n.changing.Load() {
-		if t.field, err = n.openFieldMeter(life); err != nil {
+		gateway := n.processes[devnet.Gateway].node.Address
+		if t.field, err = n.openFieldMeter(life, foundingMeter, n.live(), gateway); err != nil {
 			return nil, err
 		}
 		defer t.field.meter.Close() //nolint:errcheck // its directory is discarded.
 		loads.Go(func() { t.field.measure(loading) })
 	}
-	s := &striker{network: n, replicas: clients, say: say, told: make(map[string]bool), patience: patience}
+	defer t.fleet.close() //nolint:errcheck // its directories are discarded.
+	if n.layout.limping {
+		if err := t.fleet.open(life, n); err != nil {
+			return nil, err
+		}
+	}
+	for _, m := range t.fleet.meters {
+		loads.Go(func() { m.measureFor(loading, life, t) })
+	}
+	s := &striker{network: n, traffic: t, replicas: clients, say: say, told: make(map[string]bool), patience: patience}
 	r.Faults = len(faults)
 	began := time.Now()
 	if err := s.run(ctx, faults, began); err != nil {
@@ -173,21 +189,21 @@ func (n *network) load(ctx context.Context, t *traffic, r *result, seed uint64, 
 	defer cancelSettling()
 	answered := make(chan struct{})
 	go func() { loads.Wait(); close(answered) }()
-	n.settle(settling, t, s, r, seed, answered)
+	n.settle(settling, t, s, r, answered)
 	end()
 	loads.Wait()
 	working.Wait()
 	r.firstWrites(s.deaths, t.acks, n.outages.whole)
 	r.waits(s, t.acks)
+	r.limped(s, faults, began)
 	return s, errors.Join(failures...)
 }
 
 // settle waits, after the last fault, until every sample is answered and all replicas agree. Anything that has not
 // happened when the given context ends is a violation.
-func (n *network) settle(settling context.Context, t *traffic, s *striker, r *result, seed uint64,
-	answered <-chan struct{}) {
+func (n *network) settle(settling context.Context, t *traffic, s *striker, r *result, answered <-chan struct{}) {
 	healed := time.Now()
-	if lineupOf(seed) == mixed && n.ordering == notation.Raft {
+	if r.Lineup == mixed.String() && n.ordering == notation.Raft {
 		r.check("STUCK: ", s.mayNeedRootKeys(settling, answered))
 	}
 	if s.recovered != nil {
@@ -197,7 +213,7 @@ func (n *network) settle(settling context.Context, t *traffic, s *striker, r *re
 	case <-answered:
 	case <-settling.Done():
 		r.Violations = append(r.Violations,
-			fmt.Sprintf("STUCK: %d samples still have no answer %s after the last fault ended", t.unansweredNow(),
+			fmt.Sprintf("STUCK: %d samples still have no answer %s after the last fault ended", len(t.waiting()),
 				settleTimeout))
 	}
 	r.Answered = time.Since(healed).Seconds()
@@ -209,6 +225,13 @@ func (n *network) settle(settling context.Context, t *traffic, s *striker, r *re
 	}
 	if t.field != nil {
 		r.check("", t.field.finish(settling))
+	}
+	for _, m := range t.fleet.meters {
+		r.check("", m.finish(settling))
+	}
+	if n.layout.limping {
+		present := slices.DeleteFunc(n.ids(), func(id string) bool { return id == spare })
+		r.check("STUCK: ", n.WaitReady(settling, present...))
 	}
 	r.Damaged = s.damaged
 	for _, a := range s.altered {
@@ -261,10 +284,4 @@ func (t *traffic) newest(meter string) uint64 {
 		}
 	}
 	return 0
-}
-
-func (t *traffic) unansweredNow() int {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.open
 }

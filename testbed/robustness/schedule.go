@@ -30,6 +30,12 @@ const (
 	silence   kind = "silence"   // like pause, but counted as the leader's death
 	conflict  kind = "conflict"  // honest replicas lock conflicting headers; root keys continue the ledger
 	oldDisk   kind = "old-disk"  // a replica restarts from an old copy of its data
+
+	// These kinds occur only in limping histories.
+	slowFlush kind = "slow-flush" // every flush of a replica's disk is delayed
+	unreadLog kind = "unread-log" // the log's pipe is full
+	closedLog kind = "closed-log" // the log's reader has gone
+	fullDisk  kind = "full-disk"  // another program fills a meter's disk
 )
 
 // shape determines which links a partition cuts.
@@ -43,8 +49,10 @@ const (
 	through    shape = "through"    // the other replicas reach only the target
 	noClients  shape = "no-clients" // the gateway and the endorsers cannot reach the target
 	gatewayCut shape = "gateway"    // the gateway reaches no replica
+	noDial     shape = "no-dial"    // the target accepts connections of the other replicas, but can open none to them
+	noAccept   shape = "no-accept"  // the reverse
 
-	// These shapes target an endorser.
+	// These shapes target an endorser or a gateway.
 	unreachable shape = "unreachable" // the gateway cannot reach the target
 	stale       shape = "stale"       // the target reaches no replica
 )
@@ -58,6 +66,7 @@ const (
 	accomplice = "accomplice" // in a network of seven, the second liar, which is next in line to lead
 	damaged    = "damaged"    // the replica whose data was altered first
 	follower   = "follower"   // a replica that is not the leader
+	everyNode  = "all"        // every node that the fault applies to
 )
 
 // fault is one entry of a schedule.
@@ -78,8 +87,10 @@ type fault struct {
 	// Stopped indicates that the process is killed before an alteration, or while it joins.
 	Stopped bool `json:"stopped,omitempty"`
 	// Snapshot indicates that a joining replica begins with a snapshot.
-	Snapshot bool   `json:"snapshot,omitempty"`
-	Choice   uint64 `json:"choice"` // seeds the choices that are made at injection
+	Snapshot bool `json:"snapshot,omitempty"`
+	// Lasting indicates that the fault is not healed until every sample from its Length has a receipt.
+	Lasting bool   `json:"lasting,omitempty"`
+	Choice  uint64 `json:"choice"` // seeds the choices that are made at injection
 }
 
 func (f fault) String() string {

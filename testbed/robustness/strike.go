@@ -21,7 +21,9 @@ import (
 type striker struct {
 	network    *network
 	replicas   map[string]ledgerv1.LedgerServiceClient
+	traffic    *traffic
 	say        func(string, ...any)
+	limping    string  // the target of the lasting fault; "" if there is none
 	deaths     []death // deaths of leaders
 	liar       string  // the Byzantine replica; "" before the first lie
 	accomplice string  // the second liar in a network of seven; "" if there is none
@@ -121,10 +123,11 @@ func (s *striker) liars() []string {
 }
 
 // run injects the faults, at times relative to the given start time. Faults can overlap. Each is healed when its
-// length has passed.
+// length has passed, and a lasting one only when the samples from that time have their receipts.
 func (s *striker) run(ctx context.Context, faults []fault, began time.Time) error {
 	healed := make(chan error, len(faults))
 	running := 0
+	outlast := func() error { return nil }
 	for number, f := range faults {
 		if err := devnet.Pause(ctx, time.Until(began.Add(f.At))); err != nil {
 			break
@@ -132,6 +135,10 @@ func (s *striker) run(ctx context.Context, faults []fault, began time.Time) erro
 		heal, err := s.strike(ctx, number, f)
 		if err != nil {
 			return fmt.Errorf("%s: %w", f, err)
+		}
+		if f.Lasting {
+			outlast = func() error { s.traffic.awaitReceipts(ctx, began.Add(f.At+f.Length)); return heal() }
+			continue
 		}
 		running++
 		time.AfterFunc(f.Length, func() { healed <- heal() })
@@ -141,6 +148,9 @@ func (s *striker) run(ctx context.Context, faults []fault, began time.Time) erro
 			return err
 		}
 	}
+	if err := outlast(); err != nil {
+		return err
+	}
 	return s.healAll()
 }
 
@@ -148,8 +158,15 @@ func (s *striker) run(ctx context.Context, faults []fault, began time.Time) erro
 func (s *striker) strike(ctx context.Context, number int, f fault) (heal func() error, err error) {
 	target, leading := s.resolve(ctx, f)
 	s.say("%s: %s (leads: %v)", f, target, leading)
+	if f.Lasting {
+		s.limping = target
+	}
 	p := s.network.processes[target]
 	switch f.Kind {
+	case slowFlush, unreadLog, closedLog:
+		return s.limp(f, target)
+	case fullDisk:
+		return s.traffic.fleet.fill()
 	case kill:
 		dies := leading && p.running()
 		p.kill()
@@ -159,6 +176,9 @@ func (s *striker) strike(ctx context.Context, number int, f fault) (heal func() 
 		return p.start, nil
 	case pause, silence:
 		s.network.outages.begin(number, target)
+		if f.Lasting {
+			p.mayHang() // it may be paused within a write
+		}
 		p.signal(syscall.SIGSTOP)
 		if f.Kind == silence {
 			s.died(false)
@@ -323,6 +343,12 @@ func (n *network) cut(number int, f fault, target string) {
 			there, back = between && l.to == target, between && l.from == target
 		case mute: // nothing leaves the target
 			there, back = between && l.from == target, between && l.to == target
+		case noDial:
+			there = between && l.from == target
+			back = there
+		case noAccept:
+			there = between && l.to == target
+			back = there
 		case through:
 			there = between && l.from != target && l.to != target
 			back = there
@@ -336,7 +362,7 @@ func (n *network) cut(number int, f fault, target string) {
 			there = l.to == target
 			back = there
 		case stale:
-			there = l.from == target
+			there = l.from == target && of(l.to)
 			back = there
 		}
 		if there || back {

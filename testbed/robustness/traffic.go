@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -45,6 +47,7 @@ type traffic struct {
 	network *network
 	history *history
 	field   *fieldMeter // nil unless the seed changes the replicas
+	fleet   *fleet      // without meters unless the history is a limping one
 	known   atomic.Pointer[meter.KnownBlock]
 	size    atomic.Uint64 // the largest certified tree that any receipt named
 
@@ -52,7 +55,27 @@ type traffic struct {
 	acks       []acknowledged
 	violations []string
 	sent       int
-	open       int // samples without an answer
+	open       map[*shot]bool // samples without an answer
+}
+
+func (t *traffic) submitted(s *shot) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.sent++
+	t.open[s] = true
+}
+
+func (t *traffic) answered(s *shot) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.open, s)
+}
+
+// waiting returns the samples without an answer.
+func (t *traffic) waiting() []*shot {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Collect(maps.Keys(t.open))
 }
 
 func (t *traffic) violation(format string, args ...any) {
@@ -155,7 +178,7 @@ func (c *chain) measure(ctx, life context.Context, random *rand.Rand) error {
 	defer running.Wait()
 	room := make(chan struct{}, maxOutstanding)
 	for {
-		if err := devnet.Pause(ctx, time.Duration(100+random.IntN(200))*time.Millisecond); err != nil {
+		if err := devnet.Pause(ctx, c.traffic.network.layout.pace(100+random.IntN(200))); err != nil {
 			return nil
 		}
 		select {
@@ -179,7 +202,7 @@ func (c *chain) measure(ctx, life context.Context, random *rand.Rand) error {
 
 // equivocate signs two samples for each counter and submits both at once. Exactly one must be accepted.
 func (c *chain) equivocate(ctx, life context.Context, random *rand.Rand) error {
-	for devnet.Pause(ctx, time.Duration(200+random.IntN(400))*time.Millisecond) == nil {
+	for devnet.Pause(ctx, c.traffic.network.layout.pace(200+random.IntN(400))) == nil {
 		one, err := c.sign(0)
 		if err != nil {
 			return err
@@ -222,17 +245,12 @@ const (
 // send sends a sample until it is answered.
 func (c *chain) send(ctx context.Context, s *shot) fate {
 	t := c.traffic
-	t.mu.Lock()
-	t.sent++
-	t.open++
-	t.mu.Unlock()
+	t.submitted(s)
 	client := t.history.begin(input{slot: s.slot, write: true, sample: s.id})
 	fate := c.deliver(ctx, s)
 	if fate != unanswered {
 		t.history.end(client, output{lost: fate == lost})
-		t.mu.Lock()
-		t.open--
-		t.mu.Unlock()
+		t.answered(s)
 	}
 	return fate
 }
@@ -248,7 +266,7 @@ func (c *chain) deliver(ctx context.Context, s *shot) fate {
 		delay := resendDelay
 		switch answer := response.GetAnswer().(type) {
 		case *ingestv1.SubmitResponse_Receipt:
-			return c.take(s, answer.Receipt.GetReceipt())
+			return c.traffic.take(s, answer.Receipt.GetReceipt())
 		case *ingestv1.SubmitResponse_Refusal:
 			if r := answer.Refusal; r.GetPermanent() {
 				if r.GetReason() != string(reason.Equivocation) {
@@ -270,8 +288,7 @@ func (c *chain) deliver(ctx context.Context, s *shot) fate {
 }
 
 // take verifies a receipt and records it.
-func (c *chain) take(s *shot, text []byte) fate {
-	t := c.traffic
+func (t *traffic) take(s *shot, text []byte) fate {
 	r, err := t.network.receipt(text, s.id)
 	if err != nil {
 		t.violation("%s counter %d: the receipt does not verify: %v", s.meter, s.counter, err)
