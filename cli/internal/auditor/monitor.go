@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -43,6 +44,7 @@ type monitorRun struct {
 	public                        bool
 	resumed                       bool // an earlier run has read blocks
 	saved                         time.Time
+	backlog                       backlog // used only by a monitor that keeps serving metrics
 }
 
 // saveEvery limits how much must be read again after a crash. The state is also saved after every finding.
@@ -260,7 +262,7 @@ func followReplicas(ctx context.Context, a *base.App, r *monitorRun, m *monitor.
 			err = r.printFirstPoll(a, m, told, failed)
 			said = causeOf(failed)
 		} else {
-			err = printFindings(a, told)
+			err = r.report(ctx, a, told)
 		}
 		if err != nil {
 			return err
@@ -342,31 +344,58 @@ func (r *monitorRun) printFirstPoll(a *base.App, m *monitor.Monitor, found []mon
 	return a.PrintSummary(s)
 }
 
-func printFindings(a *base.App, found []monitor.Finding) error {
+// report prints a poll's findings. If the monitor also serves metrics, a fault of stdout stops it only once the backlog
+// is full.
+func (r *monitorRun) report(ctx context.Context, a *base.App, found []monitor.Finding) error {
+	lines, err := findingLines(found, a.JSON)
+	if err != nil {
+		return err
+	}
+	if r.once || r.metrics == "" {
+		return printLines(a.Out, lines)
+	}
+	if err := r.backlog.print(ctx, a.Out, lines); err != nil && r.backlog.full() {
+		return err
+	}
+	if waiting := len(r.backlog.unprinted); waiting > 0 {
+		r.saved = time.Time{} // the state is saved as soon as they are printed
+		a.Say("warning: the standard output has not accepted %s; trying again", plural.Count(waiting, "finding"))
+	}
+	return nil
+}
+
+// findingLines returns a line for each finding.
+func findingLines(found []monitor.Finding, asJSON bool) ([]string, error) {
+	var lines []string
 	for _, f := range found {
-		if err := printFinding(a, f); err != nil {
+		line := base.Plain(f.String())
+		if asJSON {
+			b, err := json.Marshal(f)
+			if err != nil {
+				return nil, err
+			}
+			line = string(b)
+		}
+		lines = append(lines, line+"\n")
+	}
+	return lines, nil
+}
+
+func printLines(out io.Writer, lines []string) error {
+	for _, line := range lines {
+		if _, err := io.WriteString(out, line); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// printFinding prints one finding as a line, without buffering.
-func printFinding(a *base.App, f monitor.Finding) error {
-	line := base.Plain(f.String())
-	if a.JSON {
-		b, err := json.Marshal(f)
-		if err != nil {
-			return err
-		}
-		line = string(b)
-	}
-	_, err := fmt.Fprintln(a.Out, line)
-	return err
-}
-
-// save writes the state if the caller forces it (must) or saveEvery has passed since the last write.
+// save writes the state if the caller forces it (must) or saveEvery has passed since the last write. It writes nothing
+// while a finding is unprinted, so that the next run reports that finding.
 func (r *monitorRun) save(m *monitor.Monitor, must bool) error {
+	if len(r.backlog.unprinted) > 0 {
+		return nil
+	}
 	if !must && time.Since(r.saved) < saveEvery {
 		return nil
 	}
