@@ -5,7 +5,7 @@
 //
 //	/metrics         Prometheus; the names are in docs/reference/metrics.md
 //	/debug/pprof/    CPU, heap, goroutine and other profiles, and execution traces
-//	/livez           200 while the process answers
+//	/livez           200 unless a part of the service has not answered its probe for a minute (live.go)
 //	/readyz          200 while every gRPC service of the node is serving and it lacks nothing (platform/rpcserver,
 //	                 lacks.go), otherwise 503; the body names each, and says why
 //	/version         JSON: service, node, version, Go version, versions of formats
@@ -94,6 +94,10 @@ type Options struct {
 	Why      func() []string         // human-readable reasons for not being ready; nil if none are known
 	Handlers map[string]http.Handler // the service's own handlers, by path; must be read-only
 	Logger   *slog.Logger            // nil means slog.Default()
+
+	// Probes holds a function for each part of the service whose hang a restart cures, by the part's name. A probe
+	// takes the locks that the part needs for its work. It must never wait for another machine or for a write to disk.
+	Probes map[string]func()
 }
 
 // Version is the response of /version.
@@ -111,6 +115,7 @@ type Server struct {
 	public   bool
 	listener net.Listener // nil when the configuration names no address
 	http     *http.Server
+	live     *liveness
 }
 
 // New returns a server that is already listening, so that Addr is known before Run. Call Close if Run is never
@@ -123,7 +128,7 @@ func New(config Config, options Options) (*Server, error) {
 		return nil, errors.New("admin: no metrics registry")
 	}
 	options.Logger = cmp.Or(options.Logger, slog.Default())
-	s := &Server{options: options, public: config.Public}
+	s := &Server{options: options, public: config.Public, live: newLiveness(options.Probes, options.Logger)}
 	s.http = &http.Server{
 		Handler: s.guard(s.routes()), ReadTimeout: readTimeout, ReadHeaderTimeout: readTimeout,
 		WriteTimeout: writeTimeout,
@@ -167,6 +172,9 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 	s.http.BaseContext = func(net.Listener) context.Context { return ctx } // a profile ends with the node
 	s.options.Logger.InfoContext(ctx, "admin port", "address", s.Addr().String())
+	probing, stopProbing := context.WithCancel(ctx)
+	defer stopProbing()
+	go s.live.run(probing)
 	served := make(chan error, 1)
 	go func() { served <- s.http.Serve(s.listener) }()
 	select {
@@ -195,9 +203,7 @@ func (s *Server) routes() http.Handler {
 	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
-	mux.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusOK, map[string]string{"status": "alive"})
-	})
+	mux.Handle("/livez", s.live)
 	mux.HandleFunc("/readyz", s.ready)
 	mux.HandleFunc("/version", s.version)
 	for path, handler := range s.options.Handlers {

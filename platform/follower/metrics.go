@@ -35,3 +35,10 @@ func (f *Follower) countConnected() (count uint64) {
 	}
 	return count
 }
+
+// Probe takes and releases the lock that every read of a fetched key needs. It is a probe for [admin.Options].
+func (f *Follower) Probe() {
+	if s := f.snapshot.Load(); s != nil && s.remote != nil {
+		s.remote.get(&s.head, "")
+	}
+}

@@ -134,7 +134,10 @@ func New(ctx context.Context, c Config, log *slog.Logger) (_ *Service, err error
 	if c.InterpreterOnly {
 		n.Log.InfoContext(ctx, "modules run only on the interpreter")
 	}
-	if s.modules, err = modules.Open(ctx, c.Modules, s.engine, n.Log); err != nil {
+	stopAnswering := node.AnswerWhileStarting(c.Admin, "compute", c.NodeID)
+	s.modules, err = modules.Open(ctx, c.Modules, s.engine, n.Log) // compiles every module
+	stopAnswering()
+	if err != nil {
 		return nil, err
 	}
 	s.endorser = &endorse.Endorser{NetworkID: n.Follower.NetworkID(), NodeID: c.NodeID, Signer: signing,
@@ -146,6 +149,8 @@ func New(ctx context.Context, c Config, log *slog.Logger) (_ *Service, err error
 		return nil, err
 	}
 	computev1.RegisterComputeServiceServer(n, api.New(n.Follower, s.events, s.endorser, s.modules, n.Log))
+	n.Probes["scheduler"] = scheduler.Probe
+	n.Probes["modules"] = func() { s.modules.List() }
 	if err := n.OpenAdmin(c.Admin, nil); err != nil {
 		return nil, err
 	}

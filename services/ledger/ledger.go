@@ -21,6 +21,7 @@ import (
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/lifecycle"
 	"github.com/lacre-metrology/lacre/platform/tracing"
+	servicenode "github.com/lacre-metrology/lacre/services/internal/node"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fault"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/joining"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/steps"
@@ -62,6 +63,8 @@ func open(c Config, clock func() time.Time, log *slog.Logger) (_ *Service, err e
 	if err := checkStop(&c); err != nil {
 		return nil, err
 	}
+	stopAnswering := servicenode.AnswerWhileStarting(c.Admin, "ledger", c.NodeID)
+	defer stopAnswering()
 	metrics := admin.NewRegistry()
 	s := &Service{log: log.With("node", c.NodeID), damage: make(damage, 1)}
 	s.failed = func(failure error) { _ = recordStop(&c, clock(), failure) } // Continue retries, and logs an error
@@ -125,6 +128,7 @@ func open(c Config, clock func() time.Time, log *slog.Logger) (_ *Service, err e
 		cutter: s.orderer.cutter, fetched: s.joiner.fetched,
 	}
 	s.background = &background{ledger: s.ledger, cold: c.Cold, expiry: c.Expiry, log: s.log}
+	stopAnswering()
 	if err := s.openAdmin(&c, metrics); err != nil {
 		return nil, err
 	}

@@ -95,12 +95,23 @@ func (s *Service) openAdmin(c *Config, metrics *prometheus.Registry) (err error)
 	s.servers.admin, err = admin.New(c.Admin, admin.Options{
 		Service: "ledger", NodeID: c.NodeID, Formats: map[string]int{"proposal": propose.Version},
 		Registry: metrics, Ready: s.servers.grpc.Ready, Why: s.readiness.why.get, Logger: s.log,
-		Handlers: map[string]http.Handler{backup.Path: backups},
+		Handlers: map[string]http.Handler{backup.Path: backups}, Probes: s.livenessProbes(),
 	})
 	if err == nil {
 		s.opened = append(s.opened, s.servers.admin.Close)
 	}
 	return err
+}
+
+// livenessProbes returns the probes for /livez. They omit the locks that are held during a commit, whose duration
+// depends on the disk and on the size of the register, and which rule R3 supervises.
+func (s *Service) livenessProbes() map[string]func() {
+	return map[string]func(){
+		"store":        func() { _, _ = state.GetConfig(s.ledger.store) }, // an error is not a hang
+		"certificates": func() { s.ledger.collector.Newest() },
+		"submissions":  s.orderer.cutter.Probe,
+		"ordering":     func() { s.orderer.engine.Leader() },
+	}
 }
 
 // serving is what a replica's health checks report.

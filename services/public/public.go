@@ -162,7 +162,8 @@ func New(c Config, log *slog.Logger) (_ *Service, err error) {
 		return nil, fmt.Errorf("listen: %w", err)
 	}
 	s.admin, err = admin.New(c.Admin, admin.Options{Service: "public", Registry: metrics, Logger: log,
-		Ready: func() map[string]bool { return map[string]bool{"ledger": s.ready.Load()} }, Why: s.follower.Problems})
+		Ready: func() map[string]bool { return map[string]bool{"ledger": s.ready.Load()} }, Why: s.follower.Problems,
+		Probes: map[string]func(){"register": s.follower.Probe, "pages": site.Probe}})
 	if err != nil {
 		return nil, err
 	}

@@ -119,7 +119,8 @@ func (r *witnessFeed) serve(ctx context.Context, a *base.App, f *feeder.Feeder) 
 		metrics.MustRegister(f.Follower.Gauges())
 		ready := func() map[string]bool { return map[string]bool{"feeder": len(f.Problems()) == 0} }
 		port, err := admin.New(r.file.Admin,
-			admin.Options{Service: "feeder", Registry: metrics, Logger: f.Log, Ready: ready, Why: f.Problems})
+			admin.Options{Service: "feeder", Registry: metrics, Logger: f.Log, Ready: ready, Why: f.Problems,
+				Probes: map[string]func(){"register": f.Follower.Probe}})
 		if err != nil {
 			return err
 		}

@@ -15,6 +15,8 @@ var evidence = []room{
 	"this replica's disk is older than what it has signed",
 	"this replica's disk is outdated",
 
+	"a part of this service hangs",
+
 	"the disk is unresponsive",
 	"the disk is not writable",
 	"cold storage cannot be",

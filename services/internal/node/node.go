@@ -29,6 +29,7 @@ type Node struct {
 	Follower *follower.Follower
 	Server   *rpcserver.Server
 	Admin    *admin.Server
+	Probes   map[string]func() // see admin.Options; the service adds its own before OpenAdmin
 
 	kind, id string
 	services []string // the gRPC services, whose health shows readiness
@@ -36,7 +37,8 @@ type Node struct {
 
 // New returns a node of a kind, such as "ingest". It opens nothing.
 func New(kind, id string, log *slog.Logger) *Node {
-	return &Node{Log: log.With("node", id), Metrics: admin.NewRegistry(), kind: kind, id: id}
+	return &Node{Log: log.With("node", id), Metrics: admin.NewRegistry(), Probes: make(map[string]func()),
+		kind: kind, id: id}
 }
 
 // LoadIdentity loads the TLS keys and their certificates. It exports the backup time that is stored beside them.
@@ -56,6 +58,7 @@ func (n *Node) Follow(ledger follower.Config, traces tracing.Config) (err error)
 		return err
 	}
 	n.Follower.FetchOnDemand()
+	n.Probes["register"] = n.Follower.Probe
 	n.Metrics.MustRegister(admin.Certificate(n.Identity.NotAfter), n.Follower.Gauges())
 	return nil
 }
@@ -88,7 +91,7 @@ func (n *Node) OpenAdmin(c admin.Config, why func() []string) (err error) {
 		return why()
 	}
 	n.Admin, err = admin.New(c, admin.Options{Service: n.kind, NodeID: n.id, Registry: n.Metrics, Ready: n.Server.Ready,
-		Why: reasons, Logger: n.Log})
+		Why: reasons, Probes: n.Probes, Logger: n.Log})
 	return err
 }
 

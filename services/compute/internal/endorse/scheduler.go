@@ -55,6 +55,12 @@ func NewScheduler(cores int) *Scheduler {
 // would hold a core while it waits for a paused one.
 func (s *Scheduler) MaxRuns() int { return s.cores + int(s.memoryBytes/profile.PageBytes) }
 
+// Probe takes and releases the lock that every run needs. It does not wait for a core.
+func (s *Scheduler) Probe() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+}
+
 // batch is the account of one Endorse call.
 type batch struct {
 	arrival uint64

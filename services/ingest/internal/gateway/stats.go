@@ -45,3 +45,11 @@ func (g *Gateway) Stats() Stats {
 	}
 	return s
 }
+
+// Probe takes and releases the locks of the queues, of the memory budget and of the accounts of meters. It omits that
+// of Network, which is held during calls to replicas.
+func (g *Gateway) Probe() {
+	g.Stats()
+	g.Delivery()
+	g.HeldBack()
+}

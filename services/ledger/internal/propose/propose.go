@@ -190,6 +190,12 @@ func (c *Cutter) enqueue(it *item) error {
 // Queued returns the number of queued submissions, and the bytes of those that are queued or in flight.
 func (c *Cutter) Queued() (submissions int, bytes int64) { return len(c.queue), c.queued.Load() }
 
+// Probe takes and releases the lock that every submission needs.
+func (c *Cutter) Probe() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+}
+
 func stopping() error { return reason.New(reason.NotLeader, "this replica is stopping") }
 
 func overloaded(format string, args ...any) error {

@@ -70,6 +70,13 @@ type Server struct {
 	trendReads chan struct{} // a semaphore with maxTrendReads slots
 }
 
+// Probe takes and releases the locks of the visitors' limits and of the cache of responses.
+func (s *Server) Probe() {
+	s.fresh.find("")
+	s.visits.mu.Lock()
+	defer s.visits.mu.Unlock()
+}
+
 // New returns a Server. It does not contact any replica.
 func New(options Options) (*Server, error) {
 	s := &Server{log: cmp.Or(options.Logger, slog.Default()), ledger: options.Ledger, daily: options.Daily,
