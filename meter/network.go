@@ -396,7 +396,10 @@ func (n *network) keep() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(n.files.Write(networkName+".tmp", b), n.files.Rename(networkName+".tmp", networkName))
+	if err := n.files.Write(networkName+".tmp", b); err != nil {
+		return err
+	}
+	return n.files.Rename(networkName+".tmp", networkName)
 }
 
 // recognise returns a copy of config that also accepts the gateways that the meter has learnt about. During a
