@@ -9,7 +9,7 @@ const (
 	AlarmRefused    AlarmKind = "REFUSED"     // a sample went to the refused store
 	AlarmBadReceipt AlarmKind = "BAD_RECEIPT" // a gateway sent an invalid receipt, or failed to prove a network change
 	AlarmBadHead    AlarmKind = "BAD_HEAD"    // like AlarmBadReceipt, but for the proof of the newest block
-	AlarmDamaged    AlarmKind = "DAMAGED"     // a stored sample was altered and set aside
+	AlarmDamaged    AlarmKind = "DAMAGED"     // a stored file was altered or lost; Err describes the effect
 	AlarmHeartbeat  AlarmKind = "HEARTBEAT"   // the signer failed to sign a heartbeat
 	AlarmStorage    AlarmKind = "STORAGE"     // a write failed and will be retried
 	AlarmClock      AlarmKind = "CLOCK"       // a time is wrong; Err gives both times and the remedy

@@ -41,6 +41,10 @@ type Config struct {
 
 	Dir      string // the outbox directory; created if needed, and locked while open
 	MaxBytes int64  // size limit for pending samples; default 256 MiB
+	// MaxReceipts limits the stored receipts. The meter deletes those with the lowest counters, but never before
+	// OnReceipt and any running call of Wait have returned. It also keeps the receipts of blocks that it knows a
+	// recovery to have abandoned. The default, 0, keeps all receipts.
+	MaxReceipts int
 
 	// EvidenceKey is the X25519 key of the authority that may read evidence, as given in the network's
 	// configuration. It is nil for a meter that collects no evidence.
@@ -125,6 +129,7 @@ func (c Config) withDefaults() (Config, error) {
 	fault(c.TLS == nil, "TLS is missing; gateways accept only TLS")
 	fault(c.Dir == "", "Dir is missing")
 	fault(c.MaxBytes < 0, "MaxBytes is %d", c.MaxBytes)
+	fault(c.MaxReceipts < 0, "MaxReceipts is %d, want 0 to keep all receipts, or a positive limit", c.MaxReceipts)
 	fault(c.MaxEvidenceBytes < 0, "MaxEvidenceBytes is %d", c.MaxEvidenceBytes)
 	if len(c.EvidenceKey) > 0 {
 		if err := evidence.CheckKey(c.EvidenceKey); err != nil {

@@ -82,6 +82,7 @@ func (m *Meter) AddEvidence(mediaType string, content io.Reader) (sample.Evidenc
 	}
 	c := evidence.Context{NetworkID: m.config.NetworkID, MeterID: m.config.MeterID, MediaType: mediaType}
 	piece, err := m.pieces.add(m.config.EvidenceKey, c, content)
+	err = outbox.MarkFull(err)
 	if errors.Is(err, ErrOutboxFull) {
 		m.alarm(Alarm{Kind: AlarmOutboxFull, Err: err})
 	}

@@ -87,6 +87,9 @@ func (s *sender) beatOnce(ctx context.Context, client ingestv1.IngestServiceClie
 		if reason.Of(err) != "" {
 			kind = AlarmClock
 		}
+		if errors.Is(err, ErrDamaged) {
+			kind = AlarmDamaged
+		}
 		s.meter.alarm(Alarm{Kind: kind, Err: err})
 		return err
 	}
@@ -108,8 +111,8 @@ func (s *sender) beatOnce(ctx context.Context, client ingestv1.IngestServiceClie
 // if a gateway reports the heartbeat as certified; that claim is not verified. The ledger refuses a heartbeat
 // within 10 s of the previous one (TOO_SOON).
 //
-// The error is ctx.Err() (possibly joined with ErrNoKnownBlock), ErrClosed, ErrHeartbeatsHeld, an error from the
-// signer, BACK_DATED or FUTURE_DATED if the clock is certainly wrong (see Record), or the gateway's refusal.
+// The error is ctx.Err() (possibly joined with ErrNoKnownBlock), ErrClosed, ErrHeartbeatsHeld, ErrDamaged, an error
+// from the signer, BACK_DATED or FUTURE_DATED if the clock is certainly wrong (see Record), or the gateway's refusal.
 func (m *Meter) Heartbeat(ctx context.Context) error {
 	if err := m.AwaitBlock(ctx); err != nil {
 		return err
@@ -142,6 +145,9 @@ func (m *Meter) heartbeat(now time.Time) (leaf []byte, ok bool, err error) {
 	// either has its counter already, or begins after now.
 	if m.holds.Load() > 0 {
 		return nil, false, ErrHeartbeatsHeld
+	}
+	if err := m.box.Lost(); err != nil { // the heartbeat would deny the lost sample
+		return nil, false, err
 	}
 	block, ok := m.known.at(now)
 	if m.closed || !ok {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"slices"
 	"sync"
@@ -40,6 +41,19 @@ type knownBlock struct {
 	Trust digest.Digest `json:"trust,omitzero"`
 }
 
+// savedBlock is a knownBlock in the file. A block with one wrong digit would be well-formed, and could make the meter
+// refuse every capture.
+type savedBlock struct {
+	knownBlock
+	Checksum string `json:"checksum,omitempty"` // earlier builds write none
+}
+
+func (b knownBlock) checksum() string {
+	text := fmt.Appendf(nil, "%d %s %d %d %s %s", b.Height, b.Header, b.CertifiedAt.UnixNano(), b.notBefore().UnixNano(),
+		b.Config, b.Trust)
+	return fmt.Sprintf("%08x", crc32.ChecksumIEEE(text))
+}
+
 // maxKnown limits the number of blocks kept. At one block every five seconds, it covers five minutes.
 const maxKnown = 64
 
@@ -60,7 +74,7 @@ type known struct {
 const knownName = "known.json"
 
 // loadKnown reads the blocks saved by an earlier run, so that a meter can record without a connection. An invalid
-// file is ignored, because the blocks will be learnt again.
+// file or block is ignored, because the blocks will be learnt again.
 func loadKnown(files outbox.Files) (*known, error) {
 	k := &known{files: files, some: make(chan struct{})}
 	b, err := files.Read(knownName)
@@ -70,8 +84,17 @@ func loadKnown(files outbox.Files) (*known, error) {
 	if err != nil {
 		return nil, fmt.Errorf("known blocks: %w", err)
 	}
+	var saved []savedBlock
+	if json.Unmarshal(b, &saved) != nil {
+		return k, nil
+	}
 	var blocks []knownBlock
-	if json.Unmarshal(b, &blocks) == nil && validKnownBlocks(blocks) {
+	for _, s := range saved {
+		if s.Checksum == "" || s.Checksum == s.checksum() {
+			blocks = append(blocks, s.knownBlock)
+		}
+	}
+	if validKnownBlocks(blocks) {
 		k.blocks = blocks
 		close(k.some)
 	}
@@ -185,7 +208,11 @@ func (k *known) keep(every time.Duration) error {
 	if len(k.blocks) == 0 || every > 0 && (!k.dirty || time.Since(k.kept) < every) {
 		return nil
 	}
-	b, err := json.Marshal(k.blocks)
+	saved := make([]savedBlock, len(k.blocks))
+	for i, block := range k.blocks {
+		saved[i] = savedBlock{knownBlock: block, Checksum: block.checksum()}
+	}
+	b, err := json.Marshal(saved)
 	if err != nil {
 		return err
 	}

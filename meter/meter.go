@@ -22,7 +22,10 @@
 //     retirement, if the meter verified that block itself (retired.go).
 //   - Gateways are not trusted: they can only delay, drop or refuse. A sample never names a block on a gateway's
 //     claim alone. The block's header record is first verified under the trust bundle.
-//   - Nothing is overwritten. A full outbox refuses new captures and raises an alarm.
+//   - Nothing is overwritten. A full outbox or disk refuses new captures and raises an alarm. Reserved space lets
+//     the meter store receipts and release their samples even then.
+//   - A damaged file is set aside. If the newest link of the chain is lost with it, the meter sends its intact samples
+//     and signs nothing, until the ledger shows that link.
 //   - A capture whose time is certainly wrong is refused before it is signed (time.go). Nothing is sent until a
 //     gateway has reported the meter's position on the ledger (place.go). So neither a bad clock nor an outdated
 //     directory permanently disables a meter.
@@ -47,10 +50,11 @@ import (
 
 // Errors that callers can test for, besides *reason.Error and *RefusedError.
 var (
-	// ErrOutboxFull means that the sample was not stored. Nothing was overwritten.
+	// ErrOutboxFull means that the sample was not stored, because Config.MaxBytes is reached or the disk is full.
+	// Nothing was overwritten.
 	ErrOutboxFull = outbox.ErrFull
-	// ErrDamaged means that stored bytes differ from what was written. Either Open cannot continue the chain, or a
-	// sample was set aside.
+	// ErrDamaged means that stored bytes differ from what was written. Either a file was set aside, or the meter
+	// cannot continue its chain.
 	ErrDamaged = outbox.ErrDamaged
 	// ErrLocked means that the directory is already open.
 	ErrLocked = outbox.ErrLocked
@@ -79,6 +83,7 @@ type Meter struct {
 	counts   counts
 	obstacle obstacle
 	pieces   *pieces
+	awaited  awaited
 	time     *ledgerTime
 	holds    atomic.Int64       // the number of calls of HoldHeartbeats that are not released yet
 	renewed  sync.Map           // maps a sample's digest to the Ticket of its re-signed capture
@@ -96,8 +101,8 @@ type Meter struct {
 }
 
 // Open opens the outbox, recovers the counter and chain from it, and starts sending its samples. Sending stops when
-// ctx ends or Close is called. Recording stops only on Close. The error is ErrLocked, ErrDamaged, or a list of all
-// faults in the configuration.
+// ctx ends or Close is called. Recording stops only on Close. Each damaged file that Open finds raises an alarm.
+// The error is ErrLocked, an I/O error, or a list of all faults in the configuration.
 func Open(ctx context.Context, config Config) (*Meter, error) {
 	return open(ctx, config, ordinary)
 }
@@ -126,13 +131,20 @@ func open(ctx context.Context, config Config, t timing) (*Meter, error) {
 	m.starting, m.started = context.WithTimeout(ctx, t.start)
 	m.sender = newSender(m, t)
 	m.sender.beatEvery = beatEvery
-	m.stopped.Go(func() { m.sender.run(ctx) })
+	m.stopped.Go(func() {
+		for _, d := range m.box.Damage() {
+			m.alarm(Alarm{Kind: AlarmDamaged, Counter: d.Counter, Err: d.Err})
+		}
+		m.pruneReceipts() // this may make room on a full disk
+		m.sender.run(ctx)
+	})
 	return m, nil
 }
 
 func (m *Meter) recover() (err error) {
 	m.box, err = outbox.Open(m.dir, outbox.Options{
 		NetworkID: m.config.NetworkID, MeterID: m.config.MeterID, MaxBytes: m.config.MaxBytes,
+		MaxReceipts: m.config.MaxReceipts,
 	})
 	if err != nil {
 		return err
@@ -140,7 +152,7 @@ func (m *Meter) recover() (err error) {
 	if m.known, err = loadKnown(m.dir); err != nil {
 		return err
 	}
-	if m.network, err = m.verifier.restore(m.dir, m.config.Signer); err != nil {
+	if m.network, err = m.verifier.restore(m.box.Files(), m.config.Signer); err != nil {
 		return err
 	}
 	if !m.config.KnownBlock.Header.IsZero() {
@@ -169,7 +181,8 @@ func (m *Meter) Close() error {
 	}
 	m.stop()
 	m.stopped.Wait()
-	return errors.Join(m.known.keep(0), m.dir.Close())
+	// On a full disk the saved blocks stay as they are, and the meter learns newer ones after the next Open.
+	return errors.Join(m.box.Prune(m.retention), outbox.IgnoreFull(m.known.keep(0)), m.dir.Close())
 }
 
 // UpdateTrust replaces the trust bundle with a newer one for the same log. The caller must have verified it (`lacre
@@ -230,9 +243,10 @@ func (m *Meter) AwaitBlock(ctx context.Context) error {
 // reported by a gateway by more than the network's bound (FUTURE_DATED). Nothing is signed in that case. Set the
 // clock, and record the capture again with the correct time.
 //
-// Errors: ErrOutboxFull, ErrNoKnownBlock (joined with ctx.Err()), ErrClosed, a *reason.Error for a capture that no
-// ledger would take (MALFORMED, TOO_LARGE, WRONG_CHANNEL_COUNT, BACK_DATED, FUTURE_DATED, TIME_NOT_MONOTONIC), or a
-// failed write. After an error the counter is free for the next capture.
+// Errors: ErrOutboxFull, ErrDamaged if the newest link of the chain is lost, ErrNoKnownBlock (joined with ctx.Err()),
+// ErrClosed, a *reason.Error for a capture that no ledger would take (MALFORMED, TOO_LARGE, WRONG_CHANNEL_COUNT,
+// BACK_DATED, FUTURE_DATED, TIME_NOT_MONOTONIC), or a failed write. After an error the counter is free for the next
+// capture.
 func (m *Meter) Record(ctx context.Context, c Capture) (Ticket, error) {
 	if c.Encoding == recordv1.Encoding_ENCODING_UNSPECIFIED {
 		c.Encoding = recordv1.Encoding_ENCODING_RICE
@@ -276,6 +290,10 @@ func (m *Meter) store(c Capture, raw []byte) (Ticket, int64, error) {
 	defer m.unlockAndAlarm()
 	if m.closed {
 		return Ticket{}, 0, ErrClosed
+	}
+	if err := m.box.Lost(); err != nil {
+		m.raise(Alarm{Kind: AlarmDamaged, Err: err})
+		return Ticket{}, 0, err
 	}
 	block, ok := m.known.at(c.CapturedAt)
 	if !ok {

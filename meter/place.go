@@ -56,13 +56,14 @@ func (m *Meter) resumeChainFrom(newest, head outbox.Head, taken uint64, endpoint
 	m.asked = len(withdrawn) == 0 && taken == 0 &&
 		(newest.Counter < head.Counter || newest.Counter == head.Counter && newest.Digest == head.Digest)
 	if m.asked {
-		return true, nil
+		return true, m.box.Confirm()
 	}
 	if len(withdrawn) > 0 && newest.Counter == 0 {
 		return false, fmt.Errorf("%w: some captures are waiting to be signed again because the ledger had their counters, "+
 			"but %s now reports that the ledger has no sample of this meter",
 			errProtocol, endpoint)
 	}
+	wasLost := m.box.Lost() != nil
 	if taken != 0 {
 		if err := m.withdraw(taken); err != nil {
 			return false, err
@@ -74,11 +75,17 @@ func (m *Meter) resumeChainFrom(newest, head outbox.Head, taken uint64, endpoint
 			return false, err
 		}
 	}
+	if err := m.box.Confirm(); err != nil {
+		return false, err
+	}
 	anew, err := m.signWithdrawn()
 	if err != nil {
 		return false, err
 	}
 	m.asked = true
+	if wasLost && anew == 0 { // the damage explains the difference, and has raised an alarm
+		return true, nil
+	}
 	m.raise(Alarm{Kind: AlarmState, Endpoint: endpoint, Err: fmt.Errorf(
 		"the ledger has samples of this meter up to counter %d, "+
 			"but %s does not: it is an old copy, or not the directory that the meter used last; "+
@@ -211,6 +218,9 @@ func (m *Meter) signWithdrawn() (n int, err error) {
 
 // behindHead signs the capture in the given entry again, as the next sample.
 func (m *Meter) behindHead(old *outbox.Entry) (*outbox.Entry, error) {
+	if err := m.box.Lost(); err != nil {
+		return nil, err
+	}
 	head, header := m.head(), old.Sample.Header
 	header.Counter, header.Previous = head.Counter+1, head.Digest
 	s, sig, err := sample.Sign(m.config.Signer, &header)

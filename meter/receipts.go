@@ -11,6 +11,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/meter/internal/outbox"
 )
 
@@ -61,7 +62,8 @@ func (e *RefusedError) Unwrap() error {
 
 func (m *Meter) receiptPath(counter uint64) string { return m.dir.Path(outbox.ReceiptName(counter)) }
 
-// load reads and verifies a stored receipt. The error matches fs.ErrNotExist if there is none.
+// load reads and verifies a stored receipt. The error matches fs.ErrNotExist if there is none. A file that is not a
+// receipt at all is set aside, and the error then matches ErrDamaged.
 func (m *Meter) load(counter uint64) (Receipt, error) {
 	text, err := m.box.Receipt(counter)
 	if err != nil {
@@ -69,6 +71,10 @@ func (m *Meter) load(counter uint64) (Receipt, error) {
 	}
 	verified, err := m.verifier.measured(text)
 	if err != nil {
+		// A well-formed receipt stays: it may be from an abandoned block, or need a newer trust bundle.
+		if _, malformed := receipt.Parse(text); malformed != nil {
+			return Receipt{}, m.setAsideReceipt(counter, malformed)
+		}
 		return Receipt{}, fmt.Errorf("stored receipt %d: %w", counter, err)
 	}
 	s := verified.Sample
@@ -78,9 +84,19 @@ func (m *Meter) load(counter uint64) (Receipt, error) {
 	return Receipt{Counter: counter, Sample: s.Digest, Text: text, Path: m.receiptPath(counter)}, nil
 }
 
+func (m *Meter) setAsideReceipt(counter uint64, cause error) error {
+	moveErr := m.box.SetAsideReceipt(counter)
+	if errors.Is(moveErr, fs.ErrNotExist) { // the receipt was deleted, and its file reused, during the read
+		return moveErr
+	}
+	err := errors.Join(fmt.Errorf("%w: stored receipt %d: %w", ErrDamaged, counter, cause), moveErr)
+	m.alarm(Alarm{Kind: AlarmDamaged, Counter: counter, Err: err})
+	return err
+}
+
 // Receipts yields the stored receipts in counter order, verifying each again. A receipt that no longer verifies is
 // yielded as an error. New receipts are delivered through Config.OnReceipt. The meter's owner may move the files
-// away.
+// away, or limit their number with Config.MaxReceipts.
 func (m *Meter) Receipts() iter.Seq2[Receipt, error] {
 	return func(yield func(Receipt, error) bool) {
 		items, err := m.box.Receipts()
@@ -143,21 +159,19 @@ func (m *Meter) RetryRefused(counter uint64) error {
 // Wait waits for a sample's answer, and returns its receipt or a *RefusedError. If the capture was re-signed
 // (place.go, recovery.go), the receipt is for its new counter. Other errors are ErrDamaged, ErrUnknownTicket and
 // ctx.Err(). The context's error is combined with a *GatewayError if the gateway refuses the meter or cannot be
-// reached.
+// reached. The error is also ErrUnknownTicket if Config.MaxReceipts deleted the receipt before the call.
 func (m *Meter) Wait(ctx context.Context, t Ticket) (Receipt, error) {
-	for {
-		if gone := m.schedule.gone(t.Counter); gone != nil {
-			select {
-			case <-gone:
-			case <-ctx.Done():
-				return Receipt{}, fmt.Errorf("sample %d has no answer: %w", t.Counter, m.sender.without(ctx.Err()))
-			}
+	done := m.awaited.add(t.Counter)
+	defer done()
+	if gone := m.schedule.gone(t.Counter); gone != nil {
+		select {
+		case <-gone:
+		case <-ctx.Done():
+			return Receipt{}, fmt.Errorf("sample %d has no answer: %w", t.Counter, m.sender.without(ctx.Err()))
 		}
-		next, ok := m.replacementOf(t)
-		if !ok {
-			break
-		}
-		t = next
+	}
+	if next, ok := m.replacementOf(t); ok {
+		return m.Wait(ctx, next)
 	}
 	r, err := m.load(t.Counter)
 	if err == nil && r.Sample != t.Sample {

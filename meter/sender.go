@@ -380,6 +380,7 @@ func (s *sender) storeBatch(batch []settlement) {
 				Path: s.meter.receiptPath(b.item.counter)})
 		}
 	}
+	s.meter.pruneReceipts()
 }
 
 func (s *sender) connected(endpoint string) {

@@ -23,6 +23,11 @@ const (
 // IsInvalidName reports whether err means that no file can have the name that was given.
 func IsInvalidName(err error) bool { return errors.Is(err, syscall.ENAMETOOLONG) }
 
+// IsDiskFull reports whether err means that a disk or a quota has no space left.
+func IsDiskFull(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+}
+
 // SystemDir returns a directory on the file system that contains the operating system.
 func SystemDir() string { return "/" }
 

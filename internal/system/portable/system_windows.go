@@ -29,6 +29,12 @@ func IsInvalidName(err error) bool {
 	return errors.Is(err, windows.ERROR_INVALID_NAME) || errors.Is(err, windows.ERROR_FILENAME_EXCED_RANGE)
 }
 
+// IsDiskFull reports whether err means that a disk or a quota has no space left.
+func IsDiskFull(err error) bool {
+	return errors.Is(err, windows.ERROR_DISK_FULL) || errors.Is(err, windows.ERROR_HANDLE_DISK_FULL) ||
+		errors.Is(err, windows.ERROR_DISK_QUOTA_EXCEEDED) || errors.Is(err, syscall.ENOSPC)
+}
+
 // SystemDir returns the Windows directory.
 func SystemDir() string { return cmp.Or(os.Getenv("SystemRoot"), `C:\Windows`) }
 

@@ -22,6 +22,8 @@ type Files interface {
 	// Write replaces a file's content. If it returns nil, the content is durable. The directory entry is durable
 	// only after SyncDir.
 	Write(name string, parts ...[]byte) error
+	// Overwrite is like Write, but reuses the file's space on disk instead of freeing it first.
+	Overwrite(name string, content []byte) error
 	// Rename moves a file atomically, replacing any existing target. The move is durable after SyncDir on both
 	// directories.
 	Rename(from, to string) error
@@ -117,6 +119,22 @@ func (d *Dir) Write(name string, parts ...[]byte) (err error) {
 		if _, err := f.Write(part); err != nil {
 			return err
 		}
+	}
+	return f.Sync()
+}
+
+// Overwrite implements Files.
+func (d *Dir) Overwrite(name string, content []byte) (err error) {
+	f, err := os.OpenFile(d.Path(name), os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	if _, err := f.Write(content); err != nil {
+		return err
+	}
+	if err := f.Truncate(int64(len(content))); err != nil {
+		return err
 	}
 	return f.Sync()
 }

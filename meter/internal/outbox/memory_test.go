@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 )
 
@@ -16,7 +17,7 @@ import (
 // operations go into a journal; SyncDir commits the journal up to the last
 // operation on that directory; Crash keeps the committed part and a random
 // prefix of the rest, and truncates content that was never written to its end
-// under a call that returned. That is how journaling file systems behave.
+// under a call that returned. That is how journaling file systems behave. The disk can also be full.
 type memory struct {
 	mu       sync.Mutex
 	names    map[string][]byte
@@ -24,7 +25,33 @@ type memory struct {
 	journal  []change
 	fail     func(op, name string) fault // nil: nothing fails
 	mutation int
+	disk     disk
 }
+
+// disk is the free space of a memory. The zero value has no limit.
+type disk struct {
+	limited bool
+	free    int  // blocks
+	greedy  bool // another program takes every block as soon as it is free
+}
+
+const blockBytes = 4096
+
+func blocksOf(content []byte) int { return (len(content) + blockBytes - 1) / blockBytes }
+
+// resize accounts for a file whose content changes in place.
+func (d *disk) resize(from, to []byte) error {
+	more := blocksOf(to) - blocksOf(from)
+	if d.limited && more > d.free {
+		return syscall.ENOSPC
+	}
+	if more > 0 || !d.greedy {
+		d.free -= more
+	}
+	return nil
+}
+
+func (d *disk) release(content []byte) { _ = d.resize(content, nil) }
 
 type change struct {
 	dirs  []string
@@ -100,8 +127,30 @@ func (m *memory) Read(name string) ([]byte, error) {
 func (m *memory) Write(name string, parts ...[]byte) error {
 	content := bytes.Join(parts, nil)
 	return m.mutate("write", name, func() error {
+		m.disk.release(m.names[path.Clean(name)])
+		err := m.disk.resize(nil, content)
+		if err != nil {
+			content = nil
+		}
 		m.record(func(names map[string][]byte) { names[path.Clean(name)] = content }, path.Dir(name))
-		return nil
+		return err
+	})
+}
+
+func (m *memory) Overwrite(name string, content []byte) error {
+	return m.mutate("overwrite", name, func() error {
+		old := m.names[name]
+		err := m.disk.resize(old, content)
+		if err != nil {
+			content = old
+		}
+		for other, b := range m.durable { // the file may still have an earlier name on disk
+			if len(b) > 0 && len(old) > 0 && &b[0] == &old[0] {
+				m.durable[other] = content
+			}
+		}
+		m.record(func(names map[string][]byte) { names[name] = content }, path.Dir(name))
+		return err
 	})
 }
 
@@ -110,6 +159,7 @@ func (m *memory) Rename(from, to string) error {
 		if _, ok := m.names[path.Clean(from)]; !ok {
 			return fs.ErrNotExist
 		}
+		m.disk.release(m.names[path.Clean(to)])
 		m.record(func(names map[string][]byte) {
 			names[path.Clean(to)] = names[path.Clean(from)]
 			delete(names, path.Clean(from))
@@ -123,6 +173,7 @@ func (m *memory) Remove(name string) error {
 		if _, ok := m.names[path.Clean(name)]; !ok {
 			return fs.ErrNotExist
 		}
+		m.disk.release(m.names[path.Clean(name)])
 		m.record(func(names map[string][]byte) { delete(names, path.Clean(name)) }, path.Dir(name))
 		return nil
 	})
@@ -152,6 +203,7 @@ func (m *memory) crash(rng *rand.Rand) *memory {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	after := newMemory()
+	after.disk = m.disk
 	for name, b := range m.durable {
 		after.names[name] = b
 	}

@@ -10,10 +10,12 @@
 //	identity          network and meter; another meter's directory is refused
 //	head              the stem (entry.go) of the newest sample that left the queue
 //	standing          where the chain goes on, if that is not behind the newest sample (standing.go)
+//	reserve-N         spare files, which hold space for receipts (reserve.go)
+//	queue/.link-*     an empty file whose name is the second copy of the newest link (link.go)
 //	queue/N.sample    samples without an answer, one file each; N is the counter
 //	receipts/N.receipt
 //	refused/N.sample  permanently refused samples, with N.json saying why
-//	damaged/N.sample  files that no longer have the digest that was signed
+//	damaged/          files that no longer hold what was written
 //	anew/             samples whose captures are being signed anew, for a moment (standing.go)
 //
 // Invariants:
@@ -23,8 +25,10 @@
 //   - A counter is used exactly when its sample file has its final name and the directory is synced. Only then is
 //     the sample in the index, and only indexed samples leave the machine. So two samples with the same counter are
 //     never sent.
-//   - The newest link of the chain is always on disk, either as the newest file in the queue or in the file named
-//     head. The head file is durable before the newest file leaves the queue.
+//   - The newest link of the chain is on disk twice. One copy is the newest file in the queue, or the head or standing
+//     file, which is durable before that sample leaves the queue. The other copy is a file name.
+//   - If a damaged file may have held a newer link than the intact ones, no sample is added (recover.go).
+//   - A new sample never uses the reserve, and is refused until the reserve is complete.
 //   - A sample leaves the queue only after its receipt, or the reason for its refusal, is durable. A sample never
 //     overwrites another.
 //
@@ -47,7 +51,7 @@ import (
 
 // Errors that callers can test for.
 var (
-	// ErrFull means that the sample does not fit. Nothing was overwritten.
+	// ErrFull means that the size limit is reached, or that the disk is full. Nothing was overwritten.
 	ErrFull = errors.New("outbox is full")
 	// ErrDamaged means that stored bytes differ from what was written.
 	ErrDamaged = errors.New("outbox is damaged")
@@ -60,6 +64,8 @@ type Options struct {
 	NetworkID digest.Digest
 	MeterID   string
 	MaxBytes  int64 // size limit of the queue; refused samples do not count, so a lying gateway cannot fill it
+	// MaxReceipts is the number of receipts that Prune keeps; 0 keeps all.
+	MaxReceipts int
 }
 
 // Item is a sample of the queue.
@@ -70,143 +76,39 @@ type Item struct {
 
 // Outbox is a durable queue of signed samples. It is safe for concurrent use.
 type Outbox struct {
-	files    Files
-	maxBytes int64
+	files       Files
+	reserve     *reserve
+	owner       ownerTag
+	maxBytes    int64
+	maxReceipts int
+	found       []Damage      // see Damage
+	damaged     []damagedFile // the files that repair sets aside
 
-	adding   sync.Mutex // serialises calls to Add
-	settling sync.Mutex // serialises moves out of the queue
+	settling sync.Mutex // serialises moves out of the queue; taken before adding
+	adding   sync.Mutex // serialises changes of the head, and guards linkName
+	linkName string     // the file of the link's second copy; "" if there is none, or if its name is unknown
 
-	mu       sync.Mutex       // guards the rest
-	queue    map[uint64]int64 // maps the counter of each queued sample to its size
-	bytes    int64            // total size of the queued samples
-	head     Head
-	headStem []byte // stem of the head sample; nil for the zero Head, or if the head comes from the standing file
-	receipts int    // files in receipts/
-	refused  int    // samples in refused/
+	mu        sync.Mutex       // guards the rest
+	queue     map[uint64]int64 // maps the counter of each queued sample to its size
+	bytes     int64            // total size of the queued samples
+	head      Head
+	headStem  []byte    // stem of the head sample; nil if the head is not known from its sample's file
+	headSaved bool      // the head has a stem, is in the standing file, or is zero
+	lost      *lostLink // nil if the head is the newest link
+	receipts  int       // files in receipts/
+	bounded   []uint64  // the receipts that count against maxReceipts, in counter order
+	refused   int       // samples in refused/
 }
 
-// Open recovers the outbox from its directory. Errors match ErrDamaged when the
-// chain cannot be continued safely.
-func Open(files Files, options Options) (*Outbox, error) {
-	o := &Outbox{files: files, maxBytes: options.MaxBytes, queue: make(map[uint64]int64)}
-	if err := o.prepare(options); err != nil {
-		return nil, fmt.Errorf("open outbox: %w", err)
-	}
-	if err := o.recover(); err != nil {
-		return nil, fmt.Errorf("open outbox: %w", err)
-	}
-	return o, nil
+// list returns the samples or receipts of a directory in counter order.
+func list(files Files, dir, suffix string) ([]Item, error) {
+	all, err := files.List(dir)
+	return itemsOf(all, suffix), err
 }
 
-// prepare creates the directories, removes unfinished writes and checks that the outbox belongs to this meter.
-func (o *Outbox) prepare(options Options) error {
-	for _, dir := range []string{"queue", "receipts", "refused", "damaged", "anew"} {
-		if err := o.files.MakeDir(dir); err != nil {
-			return err
-		}
-	}
-	for _, dir := range []string{".", "queue", "receipts", "refused"} {
-		files, err := o.files.List(dir)
-		if err != nil {
-			return err
-		}
-		for _, f := range files {
-			if strings.HasSuffix(f.Name, temporary) {
-				if err := o.files.Remove(dir + "/" + f.Name); err != nil {
-					return err
-				}
-			}
-		}
-		// The previous process may have crashed between a rename and its sync. The files seen here must be durable
-		// before anything depends on them.
-		if err := o.files.SyncDir(dir); err != nil {
-			return err
-		}
-	}
-	want := fmt.Sprintf("network %s\nmeter %s\n", options.NetworkID, options.MeterID)
-	got, err := o.files.Read("identity")
-	if errors.Is(err, fs.ErrNotExist) {
-		return o.replace("identity", []byte(want))
-	}
-	if err == nil && string(got) != want {
-		err = fmt.Errorf("it belongs to %q, not to %q", got, want)
-	}
-	return err
-}
-
-// recover finds the queue and the head of the chain.
-func (o *Outbox) recover() error {
-	queued, err := o.list("queue", ".sample")
-	if err != nil {
-		return err
-	}
-	for _, item := range queued {
-		o.queue[item.Counter] = item.Size
-		o.bytes += item.Size
-	}
-	if err := o.recoverHead(queued); err != nil {
-		return err
-	}
-	if err := o.recoverStanding(); err != nil {
-		return err
-	}
-	receipts, err := o.list("receipts", ".receipt")
-	if err != nil {
-		return err
-	}
-	refused, err := o.list("refused", ".sample")
-	if err != nil {
-		return err
-	}
-	o.refused = len(refused)
-	for _, r := range receipts {
-		// if the sample is still queued, its receipt was stored before a crash and will be stored again
-		if _, again := o.queue[r.Counter]; !again {
-			o.receipts++
-		}
-	}
-	return o.recoverSent(receipts, refused)
-}
-
-func (o *Outbox) recoverHead(queued []Item) error {
-	candidates := []string{"head"}
-	if n := len(queued); n > 0 {
-		candidates = append(candidates, queueName(queued[n-1].Counter))
-	}
-	for _, name := range candidates {
-		b, err := o.files.Read(name)
-		if errors.Is(err, fs.ErrNotExist) && name == "head" {
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		e, rest, err := parseStem(b)
-		if err != nil {
-			return fmt.Errorf("%w: %s: %w; without it the chain cannot be continued", ErrDamaged, name, err)
-		}
-		head := headOf(e)
-		if head.Counter == o.head.Counter && head.Digest != o.head.Digest {
-			return fmt.Errorf("%w: head and queue hold different samples of counter %d: %s and %s",
-				ErrDamaged, head.Counter, o.head.Digest.Short(), head.Digest.Short())
-		}
-		if name != "head" && name != queueName(head.Counter) {
-			return fmt.Errorf("%w: %s holds counter %d", ErrDamaged, name, head.Counter)
-		}
-		if head.Counter > o.head.Counter {
-			o.head, o.headStem = head, b[:len(b)-len(rest)]
-		}
-	}
-	return nil
-}
-
-// list returns the samples of a directory in counter order. Files with other names belong to the user and are left
+// itemsOf returns the files that are named after a counter. Files with other names belong to the user and are left
 // alone.
-func (o *Outbox) list(dir, suffix string) ([]Item, error) {
-	files, err := o.files.List(dir)
-	if err != nil {
-		return nil, err
-	}
+func itemsOf(files []File, suffix string) []Item {
 	items := make([]Item, 0, len(files))
 	for _, f := range files {
 		digits, ok := strings.CutSuffix(f.Name, suffix)
@@ -215,7 +117,7 @@ func (o *Outbox) list(dir, suffix string) ([]Item, error) {
 			items = append(items, Item{Counter: counter, Size: f.Size})
 		}
 	}
-	return items, nil // names have leading zeros, so they are in order of counter
+	return items // names have leading zeros, so they are in order of counter
 }
 
 func fileName(counter uint64, suffix string) string { return fmt.Sprintf("%020d%s", counter, suffix) }
@@ -231,7 +133,7 @@ func RefusedName(counter uint64) string { return "refused/" + fileName(counter, 
 func reasonName(counter uint64) string  { return "refused/" + fileName(counter, ".json") }
 func damagedName(counter uint64) string { return "damaged/" + fileName(counter, ".sample") }
 
-// Head returns the newest link of the chain.
+// Head returns the newest intact link of the chain; see Lost.
 func (o *Outbox) Head() Head {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -272,32 +174,59 @@ func (o *Outbox) Usage() Usage {
 
 // Add stores the next sample, which must continue the chain from Head. The sample is durable if Add returns nil.
 //
-// The error is ErrFull or a write error, and leaves the counter free. The next sample takes the counter and
-// replaces any file left by a partly failed write. That file was never in the index, so it never left the machine.
+// The error is ErrFull, that of Lost or a write error, and leaves the counter free. The next sample takes the counter
+// and replaces any file left by a partly failed write. That file was never indexed, so it never left the machine.
 // The failed sample can reappear only if the process ends before it is replaced.
 func (o *Outbox) Add(e *Entry) error { return o.add(e, true) }
 
-// AddCopy is like Add but ignores the size limit. It is for a capture whose old sample is about to leave the queue.
+// AddCopy is like Add but ignores the size limit, and may use the reserve. It is for a capture whose old sample is
+// about to leave the queue.
 func (o *Outbox) AddCopy(e *Entry) error { return o.add(e, false) }
 
 func (o *Outbox) add(e *Entry, bounded bool) error {
 	o.adding.Lock()
 	defer o.adding.Unlock()
+	if err := o.Lost(); err != nil {
+		return err
+	}
 	stem := e.stem()
 	size := e.Size()
 	if err := o.admit(e, size, bounded); err != nil {
 		return err
 	}
-	name := queueName(e.Sample.Counter)
-	if err := o.replace(name, stem, e.RawVector); err != nil {
-		return fmt.Errorf("store sample %d: %w", e.Sample.Counter, err)
+	if err := o.storeSample(e, stem, bounded); err != nil {
+		return MarkFull(fmt.Errorf("store sample %d: %w", e.Sample.Counter, err))
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.queue[e.Sample.Counter] = size
 	o.bytes += size
-	o.head, o.headStem = headOf(e), stem
+	o.head = headOf(e)
+	o.headStem = stem
+	o.headSaved = true
 	return nil
+}
+
+// storeSample writes a sample's file and then the second copy of its link. One flush of the directory commits both. If
+// a crash comes between the two, the sample has not been sent, and Open updates the copy.
+func (o *Outbox) storeSample(e *Entry, stem []byte, bounded bool) error {
+	if bounded {
+		if err := o.reserve.fill(); err != nil {
+			return err
+		}
+	}
+	name := queueName(e.Sample.Counter)
+	err := o.place(name, stem, e.RawVector)
+	if !bounded {
+		err = o.reserve.rescue(err, forOther, name, stem, e.RawVector)
+	}
+	if err != nil {
+		return err
+	}
+	if err := o.copyLink(headOf(e)); err != nil {
+		return err
+	}
+	return o.files.SyncDir("queue")
 }
 
 func (o *Outbox) admit(e *Entry, size int64, bounded bool) error {
@@ -316,16 +245,40 @@ func (o *Outbox) admit(e *Entry, size int64, bounded bool) error {
 
 const temporary = ".tmp"
 
-// replace writes a file durably under its final name. After an error the new content may still have been written.
-func (o *Outbox) replace(name string, parts ...[]byte) error {
-	if err := o.files.Write(name+temporary, parts...); err != nil {
+// place writes a file under a temporary name and renames it. The new name is durable once its directory is synced.
+// After an error the new content may still have been written.
+func (o *Outbox) place(name string, parts ...[]byte) error {
+	err := o.files.Write(name+temporary, parts...)
+	if err == nil {
+		err = o.files.Rename(name+temporary, name)
+	}
+	if err != nil {
 		// The removal is best effort. Any file that remains is removed at the next start.
 		return errors.Join(err, ignoreNotExist(o.files.Remove(name+temporary)))
 	}
-	if err := o.files.Rename(name+temporary, name); err != nil {
-		return err
+	return nil
+}
+
+// replace is like place, but makes the name durable, and uses the reserve if the disk is full.
+func (o *Outbox) replace(p priority, name string, content []byte) error {
+	if err := o.place(name, content); err != nil {
+		return MarkFull(o.reserve.rescue(err, p, name, content))
 	}
 	return o.files.SyncDir(dirOf(name))
+}
+
+// move renames a file and syncs both directories. A missing source with an existing target counts as success: an
+// earlier rename worked although it reported an error.
+func move(files Files, from, to string) error {
+	if err := files.Rename(from, to); err != nil {
+		if !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		if _, other := files.Read(to); other != nil {
+			return err
+		}
+	}
+	return errors.Join(files.SyncDir(dirOf(to)), files.SyncDir(dirOf(from)))
 }
 
 func dirOf(name string) string {

@@ -186,7 +186,7 @@ func TestDamage(t *testing.T) {
 	for _, c := range []struct {
 		name      string
 		damage    func(m *memory)
-		opens     bool // the chain can be continued
+		continues bool // the chain can be continued
 		unread    []uint64
 		readables []uint64
 	}{
@@ -199,26 +199,28 @@ func TestDamage(t *testing.T) {
 		{"an older one is another's file", func(m *memory) { m.names[queueName(1)] = m.names[queueName(2)] }, true,
 			[]uint64{1}, []uint64{2, 3}},
 		{"an older one is gone between", func(m *memory) { delete(m.names, queueName(2)) }, true, nil, []uint64{1, 3}},
-		{"header of the newest", func(m *memory) { m.names[queueName(3)][40] ^= 1 }, false, nil, nil},
-		{"newest is empty", func(m *memory) { m.names[queueName(3)] = nil }, false, nil, nil},
-		{"newest is another's file", func(m *memory) { m.names[queueName(3)] = m.names[queueName(2)] }, false, nil, nil},
+		{"header of the newest", func(m *memory) { m.names[queueName(3)][40] ^= 1 }, true, nil, []uint64{1, 2}},
+		{"newest is empty", func(m *memory) { m.names[queueName(3)] = nil }, true, nil, []uint64{1, 2}},
+		{"newest is gone", func(m *memory) { delete(m.names, queueName(3)) }, true, nil, []uint64{1, 2}},
+		{"newest is another's file", func(m *memory) { m.names[queueName(3)] = m.names[queueName(2)] }, true, nil,
+			[]uint64{1, 2}},
 		{"a receipt from the future", func(m *memory) { m.names[ReceiptName(4)] = nil }, false, nil, nil},
 		{"a refusal from the future", func(m *memory) { m.names[RefusedName(4)] = nil }, false, nil, nil},
-		{"head file", func(m *memory) { m.names["head"] = []byte("x") }, false, nil, nil},
+		{"head file", func(m *memory) { m.names["head"] = []byte("x") }, true, nil, []uint64{1, 2, 3}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m := newMemory()
 			add(t, open(t, m), 3)
 			c.damage(m)
 			o, err := Open(m, options)
-			if !c.opens {
-				if !errors.Is(err, ErrDamaged) {
-					t.Fatalf("open: %v, want %v", err, ErrDamaged)
-				}
-				return
-			}
 			if err != nil {
 				t.Fatal(err)
+			}
+			if !c.continues {
+				if err := o.Add(next(t, o.Head(), 0)); !errors.Is(err, ErrDamaged) {
+					t.Fatalf("add: %v, want %v", err, ErrDamaged)
+				}
+				return
 			}
 			for _, counter := range c.unread {
 				if _, err := o.Read(counter); !errors.Is(err, ErrDamaged) {
@@ -257,6 +259,16 @@ func TestDirectoryOfAnotherMeterOrInUseIsRefused(t *testing.T) {
 	other.MeterID = "meter-2"
 	if _, err := Open(dir, other); err == nil || !strings.Contains(err.Error(), "meter-1") {
 		t.Errorf("another meter: %v, want an error that names both", err)
+	}
+	add(t, open(t, dir), 1)
+	if err := os.WriteFile(dir.Path(identityName), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Open(dir, other); err == nil || !strings.Contains(err.Error(), "another meter") {
+		t.Errorf("another meter, without an identity: %v, want a refusal", err)
+	}
+	if err := open(t, dir).Settle([]Settlement{{1, receiptOf(1)}}); err != nil {
+		t.Fatal(err)
 	}
 	if err := dir.Close(); err != nil {
 		t.Fatal(err)
@@ -453,6 +465,41 @@ func TestRandomCrashes(t *testing.T) {
 	}
 }
 
+func FuzzParseLinkCopy(f *testing.F) {
+	f.Add(linkCopy{}.name())
+	f.Add(linkCopy{Head: Head{Counter: 7, Digest: network, CapturedAtUnixNano: -1}, Owner: tagOf("meter")}.name())
+	f.Add(linkPrefix + temporary)
+	f.Fuzz(func(t *testing.T, name string) {
+		c, ok := parseLinkCopy(name)
+		if !ok {
+			return
+		}
+		for i := range len(name) {
+			changed := []byte(name)
+			changed[i] ^= 1
+			if other, ok := parseLinkCopy(string(changed)); ok {
+				t.Errorf("one changed bit turns %+v into %+v", c, other)
+			}
+		}
+	})
+}
+
+func FuzzParseStanding(f *testing.F) {
+	link := Head{Counter: 7, Digest: network, CapturedAtUnixNano: 9}
+	f.Add(fmt.Appendf(nil, `{"counter":7,"sample":"%s","captured_at_unix_nano":9}`, network))
+	f.Add(fmt.Appendf(nil, `{"counter":7,"sample":"%s","captured_at_unix_nano":9,"checksum":"%s"}`, network,
+		checksumOf(link)))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		got, checked, err := parseStanding(b)
+		if err == nil && got.Counter > 0 && got.Digest.IsZero() {
+			t.Errorf("counter %d has no sample", got.Counter)
+		}
+		if checked && got != link && checksumOf(got) == checksumOf(link) {
+			t.Errorf("%+v passes with the checksum of %+v", got, link)
+		}
+	})
+}
+
 func FuzzParseEntry(f *testing.F) {
 	s, sig, err := sample.Sign(signer, &sample.Header{
 		NetworkID: network, MeterID: "m", Counter: 1, CapturedAtUnixNano: 1,
@@ -475,4 +522,42 @@ func FuzzParseEntry(f *testing.F) {
 			t.Error("a file was read that is not what would be written")
 		}
 	})
+}
+
+// flushCounter counts the calls that flush a file or a directory.
+type flushCounter struct {
+	Files
+	flushes int
+}
+
+func (f *flushCounter) Write(name string, parts ...[]byte) error {
+	f.flushes++
+	return f.Files.Write(name, parts...)
+}
+
+func (f *flushCounter) Overwrite(name string, content []byte) error {
+	f.flushes++
+	return f.Files.Overwrite(name, content)
+}
+
+func (f *flushCounter) SyncDir(dir string) error {
+	f.flushes++
+	return f.Files.SyncDir(dir)
+}
+
+func TestSecondCopyAndReserveCostNoFlush(t *testing.T) {
+	files := &flushCounter{Files: newMemory()}
+	o := open(t, files)
+	files.flushes = 0
+	add(t, o, 10)
+	if files.flushes != 20 {
+		t.Errorf("10 samples took %d flushes, want 20: one of each file, and one of the directory", files.flushes)
+	}
+	files.flushes = 0
+	if err := o.Settle([]Settlement{{1, receiptOf(1)}, {2, receiptOf(2)}, {3, receiptOf(3)}}); err != nil {
+		t.Fatal(err)
+	}
+	if files.flushes != 4 {
+		t.Errorf("3 receipts took %d flushes, want 4: one of each file, and one for the batch", files.flushes)
+	}
 }

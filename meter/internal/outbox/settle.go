@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"iter"
 	"slices"
+
+	"github.com/lacre-metrology/lacre/internal/system/portable"
 )
 
 // Settlement is a verified receipt of one sample of the queue.
@@ -52,7 +54,11 @@ func (o *Outbox) Read(counter uint64) (*Entry, error) {
 	if err == nil {
 		return e, nil
 	}
-	return nil, errors.Join(fmt.Errorf("%w: sample %d: %w", ErrDamaged, counter, err), o.setAside(counter))
+	moveErr := o.setAside(counter)
+	if errors.Is(moveErr, ErrNotPending) { // the sample was released, and its file reused, during the read
+		return nil, moveErr
+	}
+	return nil, errors.Join(fmt.Errorf("%w: sample %d: %w", ErrDamaged, counter, err), moveErr)
 }
 
 // The method reports whether a sample has left the queue although the move was reported as failed. If so, it
@@ -60,8 +66,11 @@ func (o *Outbox) Read(counter uint64) (*Entry, error) {
 func (o *Outbox) left(counter uint64) bool {
 	o.settling.Lock()
 	defer o.settling.Unlock()
+	if !o.Has(counter) {
+		return true
+	}
 	if _, err := o.files.Read(ReceiptName(counter)); err == nil {
-		o.forget(counter, func() { o.receipts++ })
+		o.forget(counter, func() { o.countReceipt(counter) })
 		return true
 	}
 	if _, err := o.files.Read(RefusedName(counter)); err == nil {
@@ -78,29 +87,54 @@ func (o *Outbox) Settle(batch []Settlement) error {
 	o.settling.Lock()
 	defer o.settling.Unlock()
 	batch = slices.DeleteFunc(slices.Clone(batch), func(s Settlement) bool { return !o.Has(s.Counter) })
+	for len(batch) > 0 {
+		stored, err := o.storeReceipts(batch)
+		if err != nil {
+			return MarkFull(err)
+		}
+		for _, s := range batch[:stored] {
+			if err := o.release(s.Counter); err != nil {
+				return err
+			}
+		}
+		batch = batch[stored:]
+	}
+	return nil
+}
+
+// storeReceipts durably stores the first receipts of a batch, and returns their number. On a full disk it stops early, so
+// that the released samples can make room for the rest.
+func (o *Outbox) storeReceipts(batch []Settlement) (stored int, err error) {
 	for _, s := range batch {
 		name := ReceiptName(s.Counter)
-		err := o.files.Write(name+temporary, s.Receipt)
-		if err == nil {
-			err = o.files.Rename(name+temporary, name)
+		placeErr := o.place(name, s.Receipt)
+		if stored > 0 && portable.IsDiskFull(placeErr) {
+			break
 		}
-		if err != nil {
-			return fmt.Errorf("store receipt of sample %d: %w", s.Counter, err)
+		if err := o.reserve.rescue(placeErr, forRelease, name, s.Receipt); err != nil {
+			return 0, fmt.Errorf("store receipt of sample %d: %w", s.Counter, err)
+		}
+		stored++
+		if placeErr != nil {
+			break
 		}
 	}
-	if err := o.files.SyncDir("receipts"); err != nil { // once for the batch
-		return fmt.Errorf("store receipts: %w", err)
+	if err := o.files.SyncDir("receipts"); err != nil { // once for all
+		return 0, fmt.Errorf("store receipts: %w", err)
 	}
-	for _, s := range batch {
-		if err := o.keepHead(s.Counter); err != nil {
-			return err
-		}
-		// The removal is not synced. If the file reappears, the sample is merely sent again.
-		if err := ignoreNotExist(o.files.Remove(queueName(s.Counter))); err != nil {
-			return fmt.Errorf("release sample %d: %w", s.Counter, err)
-		}
-		o.forget(s.Counter, func() { o.receipts++ })
+	return stored, nil
+}
+
+// release removes a sample whose receipt is durable. If the file reappears after a crash, the sample is merely sent
+// again.
+func (o *Outbox) release(counter uint64) error {
+	if err := o.keepHead(forRelease, counter); err != nil {
+		return err
 	}
+	if err := o.reserve.release(queueName(counter)); err != nil {
+		return fmt.Errorf("release sample %d: %w", counter, err)
+	}
+	o.forget(counter, func() { o.countReceipt(counter) })
 	return nil
 }
 
@@ -116,13 +150,13 @@ func (o *Outbox) Refuse(r Refusal) error {
 	if err != nil {
 		return err
 	}
-	if err := o.replace(reasonName(r.Counter), append(why, '\n')); err != nil {
+	if err := o.replace(forOther, reasonName(r.Counter), append(why, '\n')); err != nil {
 		return fmt.Errorf("store refusal of sample %d: %w", r.Counter, err)
 	}
-	if err := o.keepHead(r.Counter); err != nil {
+	if err := o.keepHead(forHead, r.Counter); err != nil {
 		return err
 	}
-	if err := o.move(queueName(r.Counter), RefusedName(r.Counter)); err != nil {
+	if err := move(o.files, queueName(r.Counter), RefusedName(r.Counter)); err != nil {
 		return fmt.Errorf("move sample %d to the refused store: %w", r.Counter, err)
 	}
 	o.forget(r.Counter, func() { o.refused++ })
@@ -137,7 +171,7 @@ func (o *Outbox) Retry(counter uint64) (Item, error) {
 	if err != nil {
 		return Item{}, fmt.Errorf("refused sample %d: %w", counter, err)
 	}
-	if err := o.move(RefusedName(counter), queueName(counter)); err != nil {
+	if err := move(o.files, RefusedName(counter), queueName(counter)); err != nil {
 		return Item{}, fmt.Errorf("queue sample %d again: %w", counter, err)
 	}
 	// Remove the old reason. A failure is harmless: nothing reads the reason without its sample.
@@ -156,43 +190,33 @@ func (o *Outbox) setAside(counter uint64) error {
 	o.settling.Lock()
 	defer o.settling.Unlock()
 	if !o.Has(counter) {
-		return nil
+		return fmt.Errorf("%w: counter %d is no longer queued", ErrNotPending, counter)
 	}
-	if err := o.keepHead(counter); err != nil {
+	if err := o.keepHead(forHead, counter); err != nil {
 		return err
 	}
-	if err := ignoreNotExist(o.move(queueName(counter), damagedName(counter))); err != nil {
+	if err := ignoreNotExist(move(o.files, queueName(counter), damagedName(counter))); err != nil {
 		return fmt.Errorf("move sample %d to the damaged store: %w", counter, err)
 	}
 	o.forget(counter, func() {})
 	return nil
 }
 
-// move renames a file and syncs both directories. A missing source with an existing target counts as success: an
-// earlier rename worked although it reported an error.
-func (o *Outbox) move(from, to string) error {
-	if err := o.files.Rename(from, to); err != nil {
-		if !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		if _, other := o.files.Read(to); other != nil {
-			return err
-		}
-	}
-	return errors.Join(o.files.SyncDir(dirOf(to)), o.files.SyncDir(dirOf(from)))
-}
-
 // keepHead stores the chain's newest link durably outside the queue, if that link is the sample about to leave. The
 // caller holds o.settling.
-func (o *Outbox) keepHead(counter uint64) error {
+func (o *Outbox) keepHead(p priority, counter uint64) error {
 	o.mu.Lock()
 	isHead, stem := o.head.Counter == counter, o.headStem
 	o.mu.Unlock()
-	if !isHead || stem == nil { // without a stem, the standing file has the head
-
+	if !isHead {
 		return nil
 	}
-	if err := o.replace("head", stem); err != nil {
+	if stem == nil {
+		o.adding.Lock()
+		defer o.adding.Unlock()
+		return o.saveHead(p)
+	}
+	if err := o.replace(p, headName, stem); err != nil {
 		return fmt.Errorf("store the chain's head %d: %w", counter, err)
 	}
 	return nil
@@ -215,17 +239,11 @@ func (o *Outbox) forget(counter uint64, count func()) {
 	count()
 }
 
-// Receipt returns a stored receipt. The error matches fs.ErrNotExist if there is none.
-func (o *Outbox) Receipt(counter uint64) ([]byte, error) { return o.files.Read(ReceiptName(counter)) }
-
-// Receipts lists the receipts in counter order. Each item's Size is that of the receipt.
-func (o *Outbox) Receipts() ([]Item, error) { return o.list("receipts", ".receipt") }
-
 // Refused yields the refused samples in order of counter. A sample whose reason
-// cannot be read is yielded with an error.
+// cannot be read because of an I/O error is yielded with that error.
 func (o *Outbox) Refused() iter.Seq2[Refusal, error] {
 	return func(yield func(Refusal, error) bool) {
-		items, err := o.list("refused", ".sample")
+		items, err := list(o.files, "refused", ".sample")
 		if err != nil {
 			yield(Refusal{}, err)
 			return
@@ -238,14 +256,27 @@ func (o *Outbox) Refused() iter.Seq2[Refusal, error] {
 	}
 }
 
-// Refusal returns why a sample is in the refused store. The error matches fs.ErrNotExist if it is not there.
+// Refusal returns why a sample is in the refused store. The error matches fs.ErrNotExist if it is not there. If the
+// file with the reason is damaged or missing, Reason is empty and Detail says so.
 func (o *Outbox) Refusal(counter uint64) (Refusal, error) {
-	r := Refusal{Counter: counter}
 	b, err := o.files.Read(reasonName(counter))
-	if err == nil {
-		err = json.Unmarshal(b, &r)
+	if ignoreNotExist(err) != nil {
+		return Refusal{Counter: counter}, err
 	}
-	return r, err
+	var r Refusal
+	if json.Unmarshal(b, &r) == nil && r.Counter == counter {
+		return r, nil
+	}
+
+	r = Refusal{Counter: counter}
+	if b, err = o.files.Read(RefusedName(counter)); err != nil {
+		return r, err
+	}
+	if e, _, err := parseStem(b); err == nil {
+		r.Sample = e.Sample.Digest.String()
+	}
+	r.Detail = "the reason is unknown, because " + reasonName(counter) + " is damaged or missing"
+	return r, nil
 }
 
 // RefusedEntry returns a refused sample.

@@ -4,74 +4,79 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
+	"path"
 
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/core/receipt"
 )
 
 const standingName = "standing"
 
 // standing is the content of the standing file: the newest link of the chain, if the directory holds no later sample.
-// The link is either a sample that is known only from the ledger, or the newest local sample. In the second case, the
-// file gives an earlier capture time than the sample's signed header does.
+// The link is a sample that is known only from the ledger or from the second copy, or the newest local sample. In the
+// last case, the file gives an earlier capture time than the sample's signed header does.
 type standing struct {
 	Counter            uint64        `json:"counter"`
 	Sample             digest.Digest `json:"sample"`
 	CapturedAtUnixNano int64         `json:"captured_at_unix_nano"`
+	Checksum           string        `json:"checksum"` // earlier builds write none
 }
 
-// recoverStanding reads the standing file, if any. A damaged file is ignored, because the ledger will report the
-// same position again.
-func (o *Outbox) recoverStanding() error {
-	b, err := o.files.Read(standingName)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("the chain's state: %w", err)
-	}
+func checksumOf(link Head) string {
+	text := fmt.Appendf(nil, "%d %s %d", link.Counter, link.Digest, link.CapturedAtUnixNano)
+	return fmt.Sprintf("%08x", crc32.ChecksumIEEE(text))
+}
+
+// parseStanding returns the link in a standing file, and reports whether the file has a checksum.
+func parseStanding(content []byte) (link Head, checked bool, err error) {
 	var s standing
-	if json.Unmarshal(b, &s) == nil && s.Counter > 0 && s.Counter >= o.head.Counter {
-		o.head = Head{Counter: s.Counter, Digest: s.Sample, CapturedAtUnixNano: s.CapturedAtUnixNano}
-		o.headStem = nil // the standing file has the head
+	if err := json.Unmarshal(content, &s); err != nil {
+		return Head{}, false, err
+	}
+	link = Head{Counter: s.Counter, Digest: s.Sample, CapturedAtUnixNano: s.CapturedAtUnixNano}
+	if sum := checksumOf(link); s.Checksum != "" && s.Checksum != sum {
+		return Head{}, false, fmt.Errorf("the link has checksum %s, but the file records %.16q", sum, s.Checksum)
+	}
+	if (link.Counter == 0) != link.Digest.IsZero() {
+		return Head{}, false, errors.New("the counter or the sample is missing")
+	}
+	return link, s.Checksum != "", nil
+}
+
+func (o *Outbox) writeStanding(p priority, link Head) error {
+	b, err := json.MarshalIndent(standing{link.Counter, link.Digest, link.CapturedAtUnixNano, checksumOf(link)}, "", "  ")
+	if err != nil {
+		return err
+	}
+	if err := o.replace(p, standingName, append(b, '\n')); err != nil {
+		return fmt.Errorf("store the chain's state: %w", err)
 	}
 	return nil
 }
 
-// recoverSent finds the newest link among the receipts and refused samples, in case the rest of the directory is an
-// older copy.
-func (o *Outbox) recoverSent(receipts, refused []Item) error {
-	behind := o.head
-	if n := len(receipts); n > 0 && receipts[n-1].Counter > behind.Counter {
-		text, err := o.files.Read(ReceiptName(receipts[n-1].Counter))
-		if err != nil {
-			return err
-		}
-		r, err := receipt.Parse(text)
-		if err != nil {
-			return o.oldCopy(receipts[n-1].Counter, err)
-		}
-		behind = Head{Counter: r.Sample.Counter, Digest: r.Sample.Digest, CapturedAtUnixNano: r.Sample.CapturedAtUnixNano}
-	}
-	if n := len(refused); n > 0 && refused[n-1].Counter > behind.Counter {
-		e, err := o.RefusedEntry(refused[n-1].Counter)
-		if err != nil {
-			return o.oldCopy(refused[n-1].Counter, err)
-		}
-		behind = headOf(e)
-	}
-	if behind == o.head {
+// saveHead writes the head to the standing file, unless another file has it. The caller holds o.adding.
+func (o *Outbox) saveHead(p priority) error {
+	o.mu.Lock()
+	head, saved := o.head, o.headSaved
+	o.mu.Unlock()
+	if saved {
 		return nil
 	}
-	return o.GoOn(behind)
+	if err := o.writeStanding(p, head); err != nil {
+		return err
+	}
+	o.setHead(head, true)
+	return nil
 }
 
-func (o *Outbox) oldCopy(sent uint64, err error) error {
-	return fmt.Errorf("%w: its newest sample is counter %d, but counter %d was already sent "+
-		"and cannot be read (%w); "+
-		"use an empty directory: the meter then learns the next counter from the ledger", ErrDamaged, o.head.Counter, sent,
-		err)
+// setHead sets a head that has no stem. The caller holds o.adding.
+func (o *Outbox) setHead(link Head, saved bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.head = link
+	o.headStem = nil
+	o.headSaved = saved
 }
 
 // GoOn makes the chain continue after the given link. The change is durable if GoOn returns nil. The queue must
@@ -80,41 +85,56 @@ func (o *Outbox) oldCopy(sent uint64, err error) error {
 func (o *Outbox) GoOn(behind Head) error {
 	o.adding.Lock()
 	defer o.adding.Unlock()
-	b, err := json.MarshalIndent(standing{behind.Counter, behind.Digest, behind.CapturedAtUnixNano}, "", "  ")
-	if err != nil {
+	if err := o.writeStanding(forHead, behind); err != nil {
 		return err
 	}
-	if err := o.replace(standingName, append(b, '\n')); err != nil {
+	if err := o.copyLink(behind); err != nil {
+		return fmt.Errorf("store the chain's state: %w", MarkFull(err))
+	}
+	if err := o.files.SyncDir("queue"); err != nil {
 		return fmt.Errorf("store the chain's state: %w", err)
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.head, o.headStem = behind, nil
+	o.setHead(behind, true)
 	return nil
 }
 
 // Withdraw removes a sample from the queue so that its capture can be re-signed. This is needed when the ledger has a
-// different sample for this sample's counter or for an earlier counter.
+// different sample for this sample's counter or for an earlier counter. The queue must hold no later sample. The head
+// returns to the sample's predecessor, so that no new sample can follow a withdrawn one.
 func (o *Outbox) Withdraw(e *Entry) error {
 	o.settling.Lock()
 	defer o.settling.Unlock()
+	o.adding.Lock()
+	defer o.adding.Unlock()
 	counter := e.Sample.Counter
 	if !o.Has(counter) {
 		return fmt.Errorf("%w: counter %d", ErrNotPending, counter)
 	}
 	// Names sort by capture time, the order in which the captures are re-signed.
 	name := fmt.Sprintf("anew/%020d-%s.sample", e.Sample.CapturedAtUnixNano, e.Sample.Digest)
-	if err := o.move(queueName(counter), name); err != nil {
-		return fmt.Errorf("withdraw sample %d: %w", counter, err)
+	before := Head{Counter: counter - 1, Digest: e.Sample.Previous, CapturedAtUnixNano: e.Sample.CapturedAtUnixNano}
+	if before.Digest.IsZero() {
+		before = Head{}
+	}
+	err := o.files.MakeDir("anew")
+	if err == nil {
+		err = o.copyLink(before)
+	}
+	if err == nil {
+		err = move(o.files, queueName(counter), name)
+	}
+	if err != nil {
+		return fmt.Errorf("withdraw sample %d: %w", counter, MarkFull(err))
 	}
 	o.forget(counter, func() {})
+	o.setHead(before, false)
 	return nil
 }
 
 // Withdrawn returns the names of the withdrawn samples that are not re-signed yet, in capture order.
 func (o *Outbox) Withdrawn() ([]string, error) {
 	files, err := o.files.List("anew")
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // see prepare
 		return nil, err
 	}
 	names := make([]string, len(files))
@@ -124,7 +144,8 @@ func (o *Outbox) Withdrawn() ([]string, error) {
 	return names, nil
 }
 
-// ReadWithdrawn returns a withdrawn sample. The error matches ErrDamaged if its bytes differ from what was written.
+// ReadWithdrawn returns a withdrawn sample. If its bytes differ from what was written, ReadWithdrawn moves it to
+// damaged/, and the error matches ErrDamaged.
 func (o *Outbox) ReadWithdrawn(name string) (*Entry, error) {
 	b, err := o.files.Read(name)
 	if err != nil {
@@ -132,7 +153,8 @@ func (o *Outbox) ReadWithdrawn(name string) (*Entry, error) {
 	}
 	e, err := parseEntry(b)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w", ErrDamaged, name, err)
+		moveErr := move(o.files, name, "damaged/"+path.Base(name))
+		return nil, errors.Join(fmt.Errorf("%w: %s: %w", ErrDamaged, name, err), moveErr)
 	}
 	return e, nil
 }
@@ -145,7 +167,7 @@ func (o *Outbox) Renew(e *Entry, withdrawn string) error {
 			return err
 		}
 	}
-	if err := ignoreNotExist(o.files.Remove(withdrawn)); err != nil {
+	if err := o.reserve.release(withdrawn); err != nil {
 		return fmt.Errorf("remove %s: %w", withdrawn, err)
 	}
 	return o.files.SyncDir("anew")
