@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"time"
@@ -16,6 +17,8 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/plural"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -29,6 +32,7 @@ type MeterFlags struct {
 
 	Canaries bool // the samples are test signals, so --strict does not assess their values
 
+	maxReceipts  uint                // --max-receipts
 	oneDirection bool                // --one-direction
 	consecutive  bool                // each recording begins where the previous one ends
 	current      *meter.Registration // cached by the method registration
@@ -44,6 +48,13 @@ type MeterFlags struct {
 func (m *MeterFlags) Flags(c *cobra.Command) {
 	m.Where(c) // in these commands, --timeout limits the total duration
 	c.Flags().StringVar(&m.dir, "dir", "", "the meter's `directory` (default: meters/METER in the network directory)")
+}
+
+// receiptsFlag declares --max-receipts.
+func (m *MeterFlags) receiptsFlag(c *cobra.Command) {
+	c.Flags().UintVar(&m.maxReceipts, "max-receipts", 0,
+		"delete all but this `number` of the newest receipts, except this run's (default: keep all)")
+	base.Rare(c, "max-receipts")
 }
 
 // warnOffline warns of the flags for a connection, in a command that makes none.
@@ -137,11 +148,48 @@ func (m *MeterFlags) openAs(ctx context.Context, dir string, s *meter.Registrati
 	hooks.MeterID = s.MeterID
 	hooks.Channels = s.Channels
 	hooks.SampleRateMillihertz = s.SampleRateMillihertz
+	if m.maxReceipts > 0 { // the command still has to read and print the receipts of its own samples
+		hooks.MaxReceipts = max(int(min(m.maxReceipts, math.MaxInt)), m.delivery.planned)
+	}
 	config, err := m.configure(dir, hooks)
 	if err != nil {
 		return nil, err
 	}
 	return meter.Open(ctx, config)
+}
+
+// sayDamage returns an alarm handler that prints the damaged files of an outbox.
+func sayDamage(a *base.App) func(meter.Alarm) {
+	return func(alarm meter.Alarm) {
+		if alarm.Kind == meter.AlarmDamaged && !isLinkLost(alarm.Err) { // the command exits with that error
+			a.Say("alarm %s: %v", alarm.Kind, alarm.Err)
+		}
+	}
+}
+
+// isLinkLost reports whether err stops a meter from signing. Other damage needs no remedy.
+func isLinkLost(err error) bool {
+	_, hasRemedy := errors.AsType[remedy.Error](err)
+	return hasRemedy && errors.Is(err, meter.ErrDamaged) && !errors.Is(err, meter.ErrOutboxFull)
+}
+
+// deliverAfter takes the error of signing. If the meter has lost its link, deliverAfter sends the intact samples before
+// it returns the error.
+func deliverAfter(ctx context.Context, opened *meter.Meter, err error) error {
+	if isLinkLost(err) && opened.Flush(ctx) != nil {
+		waiting := plural.Phrase(opened.Stats().Pending, "sample still waits", "samples still wait")
+		return fmt.Errorf("%s for a gateway: %w", waiting, err)
+	}
+	return err
+}
+
+// recordWithRoom records a capture. If the outbox is full, it waits for the pending samples to leave, and tries again.
+func recordWithRoom(ctx context.Context, opened *meter.Meter, c meter.Capture) (meter.Ticket, error) {
+	ticket, err := opened.Record(ctx, c)
+	if errors.Is(err, meter.ErrOutboxFull) && opened.Flush(ctx) == nil {
+		return opened.Record(ctx, c)
+	}
+	return ticket, err
 }
 
 // configure adds the meter's keys, the trust bundle and the gateways to hooks.

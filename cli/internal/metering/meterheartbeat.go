@@ -34,6 +34,7 @@ if one is still pending or was refused.`,
 		},
 	})
 	m.Flags(c)
+	m.receiptsFlag(c)
 	m.Trust.Flags(c)
 	base.DurationVar(c.Flags(), &timeout, "timeout", time.Minute, "how long to wait for the answer")
 	return a.StrictFlag(c)
@@ -46,17 +47,17 @@ func runHeartbeat(ctx context.Context, a *base.App, m *MeterFlags, id string, ti
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if a.Strict {
-		if err := m.deliverPending(ctx, id, timeout); err != nil {
+		if err := m.deliverPending(ctx, a, id, timeout); err != nil {
 			return err
 		}
 	}
-	opened, _, err := m.Open(ctx, id, meter.Config{})
+	opened, _, err := m.Open(ctx, id, meter.Config{OnAlarm: sayDamage(a)})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, opened.Close()) }()
 	if err := opened.Heartbeat(ctx); err != nil {
-		return m.unanswered(opened, timeout, err)
+		return deliverAfter(ctx, opened, m.unanswered(opened, timeout, err))
 	}
 	newest := opened.Stats().NextCounter - 1
 	return a.Print(struct {
@@ -66,9 +67,10 @@ func runHeartbeat(ctx context.Context, a *base.App, m *MeterFlags, id string, ti
 }
 
 // deliverPending sends the samples in the outbox, and fails unless all of them are recorded.
-func (m *MeterFlags) deliverPending(ctx context.Context, id string, timeout time.Duration) error {
+func (m *MeterFlags) deliverPending(ctx context.Context, a *base.App, id string, timeout time.Duration) error {
 	var refused atomic.Bool
 	opened, _, err := m.Open(ctx, id, meter.Config{OnAlarm: func(alarm meter.Alarm) {
+		sayDamage(a)(alarm)
 		if alarm.Kind == meter.AlarmRefused && alarm.Counter > 0 { // evidence has no counter
 			refused.Store(true)
 		}

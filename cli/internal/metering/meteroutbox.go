@@ -74,7 +74,7 @@ the same key. The skipped counters remain missing on the ledger.`,
 func runOutbox(ctx context.Context, a *base.App, m *MeterFlags, id string, retry []uint, setAside bool) (err error) {
 	quiet, stop := context.WithCancel(ctx)
 	stop() // nothing is sent
-	opened, _, err := m.Open(quiet, id, meter.Config{})
+	opened, _, err := m.Open(quiet, id, meter.Config{OnAlarm: sayDamage(a)})
 	if errors.Is(err, meter.ErrLocked) && !setAside && len(retry) == 0 {
 		return showOutbox(a, m, id, nil)
 	}

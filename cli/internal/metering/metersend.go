@@ -107,6 +107,7 @@ sends the sample again.
 		},
 	})
 	m.Flags(c)
+	m.receiptsFlag(c)
 	m.Trust.Flags(c)
 	beside.Flags(c)
 	declareRecordingFlags(a, &r, c.Flags())

@@ -88,7 +88,9 @@ func SendBeside(ctx context.Context, a *base.App, m *MeterFlags, beside *Attache
 					early = true
 					mu.Unlock()
 				}
-			case meter.AlarmOutboxFull: // the command exits with this error
+			case meter.AlarmDamaged:
+				sayDamage(a)(alarm)
+			case meter.AlarmOutboxFull: // the command waits for room, or exits with this error
 			default: // the meter raises these at every attempt
 				mu.Lock()
 				due := time.Since(said[alarm.Kind]) > repeatAlarmsEvery
@@ -112,7 +114,7 @@ func SendBeside(ctx context.Context, a *base.App, m *MeterFlags, beside *Attache
 	defer func() { err = errors.Join(err, opened.Close()) }()
 	sent, err := m.record(ctx, opened, s, beside, timeout, n, next)
 	if err != nil {
-		return err
+		return deliverAfter(ctx, opened, err)
 	}
 	sent, refused, err := answers(ctx, opened, s, sent)
 	m.delivery.answered = sent
@@ -192,7 +194,7 @@ func (m *MeterFlags) record(ctx context.Context, opened *meter.Meter, s *meter.R
 		if err := pace.Wait(ctx); err != nil {
 			return nil, m.unanswered(opened, timeout, err)
 		}
-		ticket, err := opened.Record(ctx, meter.Capture{Channels: channels, Evidence: pieces, CapturedAt: at})
+		ticket, err := recordWithRoom(ctx, opened, meter.Capture{Channels: channels, Evidence: pieces, CapturedAt: at})
 		if signed != nil && i > 0 && errors.Is(err, context.DeadlineExceeded) {
 			return nil, remedy.With(fmt.Errorf("only %d of %d samples were signed within %s", i, n, timeout),
 				"run the command again, which continues with the rest; --timeout sets how long it may take")

@@ -79,6 +79,7 @@ parameters, so a simulation cannot show that those are right.
 		},
 	})
 	m.Flags(c)
+	m.receiptsFlag(c)
 	m.Trust.Flags(c)
 	beside.Flags(c)
 	f := c.Flags()
