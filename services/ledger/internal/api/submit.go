@@ -170,13 +170,31 @@ func (s *Server) orderAndRespond(ctx context.Context,
 // A replica that has just become the leader, or has been deposed without knowing it, may be behind, and would
 // permanently refuse what the others accept. So the dry run counts only once a majority has confirmed that this
 // replica is the leader and nothing was left to apply. Otherwise the real transition decides.
+//
+// Duplicates need no such confirmation, because a later block cannot undo them. On slow disks a round of ordering can
+// outlast the caller's timeout, so the caller gets its receipts only if its next attempt is answered without one.
 func (s *Server) refuseEarly(ctx context.Context, submissions ...*state.Submission) (outcomes []state.Outcome,
 	height uint64, refused bool) {
 	outcomes, height, _ = s.dryRun(submissions)
-	if outcomes == nil || s.Order.Barrier(ctx) != nil || s.Machine.Visible() != height {
+	if outcomes == nil {
+		return nil, 0, false
+	}
+	if allDuplicates(submissions, outcomes) {
+		return outcomes, height, true
+	}
+	if s.Order.Barrier(ctx) != nil || s.Machine.Visible() != height {
 		return nil, 0, false
 	}
 	return outcomes, height, true
+}
+
+// allDuplicates reports whether every record is on the ledger already. It ignores the endorsement set that precedes
+// measurements: another attempt may have other endorsers, and a set is recorded only with a new measurement.
+func allDuplicates(submissions []*state.Submission, outcomes []state.Outcome) bool {
+	if len(submissions) == 1 && len(outcomes) > 1 {
+		outcomes = outcomes[1:]
+	}
+	return !slices.ContainsFunc(outcomes, func(o state.Outcome) bool { return o.Reason != reason.Duplicate })
 }
 
 // confirm returns the leader's response to a forwarded submission, unless it refuses a record. In that case confirm

@@ -148,6 +148,26 @@ func TestALeaderThatMayBeBehindRefusesNothing(t *testing.T) {
 	}
 }
 
+// On slow disks, a barrier can take longer than any caller waits.
+func TestRecordedMeasurementsAreAnsweredWithoutOrdering(t *testing.T) {
+	s, _, next := serving(t)
+	submission := &replicav1.Submission{Records: next.Records(), RawVectors: next.Raw}
+	fresh := s.Collector.Fresh()
+	data := wire.MustEncode(&replicav1.Proposal{Version: propose.Version, CertifiedHeight: fresh.Block.Height,
+		Certificate: fresh.Text, Submissions: []*replicav1.Submission{submission}})
+	s.Order = barred{barrier: func() error { return ordering.ErrBusy }}
+	if outcomes, _, refused := s.refuseEarly(t.Context(), fsm.Parse(submission)); refused {
+		t.Fatalf("new measurements are refused with %v", outcomes)
+	}
+	entry := ordering.Entry{Index: s.Machine.AppliedIndex() + 1, Data: data, Digest: digest.Of(digest.Entry, data)}
+	if _, err := s.Machine.ApplyBatch([]ordering.Entry{entry}); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, refused := s.refuseEarly(t.Context(), fsm.Parse(submission)); !refused {
+		t.Error("recorded measurements are ordered again")
+	}
+}
+
 // A leader that lies can refuse anything. Another replica passes on only what its own ledger says, too.
 func TestALeadersRefusalIsJudgedByWhoPassesItOn(t *testing.T) {
 	s, n, next := serving(t)
