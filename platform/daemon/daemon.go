@@ -34,7 +34,8 @@ func Settle() {}
 // empty write only waits.
 func Stderr() (log, last io.Writer) {
 	queue := logqueue.To(os.Stderr)
-	return queue, queue.Last()
+	last = queue.Last()
+	return queue, last
 }
 
 // Retired returns an error that reports that this node has permanently left the network. A service that exits with

@@ -43,7 +43,7 @@ func (b *backlog) print(ctx context.Context, out io.Writer, lines []string) erro
 			b.unprinted = b.unprinted[1:]
 		case <-time.After(outputPatience):
 			if !b.full() || ctx.Err() != nil {
-				return nil
+				return nil //nolint:nilerr // the lines stay in the backlog.
 			}
 		}
 	}

@@ -58,7 +58,7 @@ func (s *Scheduler) MaxRuns() int { return s.cores + int(s.memoryBytes/profile.P
 // Probe takes and releases the lock that every run needs. It does not wait for a core.
 func (s *Scheduler) Probe() {
 	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.mu.Unlock() //nolint:gocritic // obtaining the lock is the probe.
 }
 
 // batch is the account of one Endorse call.

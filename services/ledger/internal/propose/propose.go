@@ -193,7 +193,7 @@ func (c *Cutter) Queued() (submissions int, bytes int64) { return len(c.queue), 
 // Probe takes and releases the lock that every submission needs.
 func (c *Cutter) Probe() {
 	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.mu.Unlock() //nolint:gocritic // obtaining the lock is the probe.
 }
 
 func stopping() error { return reason.New(reason.NotLeader, "this replica is stopping") }

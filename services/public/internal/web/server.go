@@ -74,7 +74,7 @@ type Server struct {
 func (s *Server) Probe() {
 	s.fresh.find("")
 	s.visits.mu.Lock()
-	defer s.visits.mu.Unlock()
+	defer s.visits.mu.Unlock() //nolint:gocritic // obtaining the lock is the probe.
 }
 
 // New returns a Server. It does not contact any replica.
