@@ -56,7 +56,8 @@ answers() { "$lacre" network wait lacre --timeout 5s; }
 ip address add "$address/32" dev lo
 quietly "$lacre" init lacre --organisation solo --replica "$address"
 inspection=$("$lacre" key new inspection.pem | awk '/^public key/ {print $3}')
-quietly "$lacre" network draft lacre/solo.member --name solo.example --notified-body "inspection=$inspection" --out draft
+quietly "$lacre" network draft lacre/solo.member --name solo.example --notified-body "inspection=$inspection" \
+  --out draft
 id=$(awk '$1 == "id" {print $2}' said)
 quietly "$lacre" network sign draft --key lacre/keys/solo.pem --member lacre/solo.member --digest "$id" --out solo.sig
 quietly "$lacre" network assemble draft solo.sig --out network
