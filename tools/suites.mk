@@ -207,7 +207,8 @@ model: ## search the model of certification
 
 .PHONY: flash
 needs.flash := gcc libc6-dev
-flash: ## cut the power at every flash operation of the C outbox, with more seeds than the gate
+flash: ## cut the power, fill the disk and damage the files of the Go and C outboxes, with more seeds than the gate
+	$(GO_TEST) -count=1 -timeout 30m ./meter/internal/outbox -run Model -seeds 200
 	$(GO_TEST) -count=1 -timeout 30m ./examples/meter-c/outboxtest -run Model -seeds 20
 
 .PHONY: standing
