@@ -229,10 +229,6 @@ func (n *network) settle(settling context.Context, t *traffic, s *striker, r *re
 	for _, m := range t.fleet.meters {
 		r.check("", m.finish(settling))
 	}
-	if n.layout.limping {
-		present := slices.DeleteFunc(n.ids(), func(id string) bool { return id == spare })
-		r.check("STUCK: ", n.WaitReady(settling, present...))
-	}
 	r.Damaged = s.damaged
 	for _, a := range s.altered {
 		r.Altered = append(r.Altered, a.String())
@@ -240,6 +236,10 @@ func (n *network) settle(settling context.Context, t *traffic, s *striker, r *re
 	var err error
 	r.Blocks, err = n.agree(settling, func() []string { return n.sound(n.current(), s) })
 	r.check("", err)
+	if n.layout.limping && err == nil {
+		present := slices.DeleteFunc(n.ids(), func(id string) bool { return id == spare })
+		r.check("STUCK: ", n.WaitReady(settling, present...))
+	}
 	r.SettleSeconds = time.Since(healed).Seconds()
 }
 

@@ -31,11 +31,11 @@ func (n *network) agree(ctx context.Context, whom func() []string) (height uint6
 		good := whom()
 		for _, id := range good {
 			status, err := statusOf(ctx, clients[id])
-			if err != nil {
+			if err == nil {
+				said[id] = status
+			} else if ctx.Err() == nil { // otherwise the error would hide an earlier one that has the cause
 				last = fmt.Errorf("%s: %w", id, err)
-				continue
 			}
-			said[id] = status
 		}
 		if len(said) == len(good) {
 			height, err := same(said)
