@@ -38,8 +38,10 @@ const (
 	// maxStatementBytes limits the total size of the statements in one request.
 	maxStatementBytes = 4 << 20
 	// confirmTimeout bounds the wait for the block on which the leader bases its refusal, and for a gap between
-	// blocks.
+	// blocks. The time of two commits is added, because this replica may be that far behind the leader.
 	confirmTimeout = 2 * time.Second
+	// slowCommit is the duration of a commit from which gaps between blocks are too rare to find by retrying.
+	slowCommit = confirmTimeout / 4
 	// dryRunRetry is the pause before a refusal is rechecked because a block arrived meanwhile. A busy replica
 	// spends most of its time writing a block to disk.
 	dryRunRetry = 5 * time.Millisecond
@@ -205,7 +207,7 @@ func (s *Server) confirm(ctx context.Context, leader string, request *ledgerv1.S
 	if !outcome.Refuses(request, forwarded) {
 		return forwarded, nil
 	}
-	waiting, cancel := context.WithTimeout(ctx, confirmTimeout)
+	waiting, cancel := context.WithTimeout(ctx, confirmTimeout+2*s.Machine.CommitTime())
 	defer cancel()
 	unconfirmed := func(why error) error {
 		return rpcerror.With(reason.New(reason.NotReady, "cannot confirm the refusal by replica %s: %v", leader, why),
@@ -215,8 +217,8 @@ func (s *Server) confirm(ctx context.Context, leader string, request *ledgerv1.S
 		return nil, unconfirmed(err)
 	}
 	_, submissions := submissionsOf(request)
-	outcomes, height, known := s.dryRun(submissions)
-	for ; !known; outcomes, height, known = s.dryRun(submissions) {
+	outcomes, height, known := s.dryRunInGap(submissions)
+	for ; !known; outcomes, height, known = s.dryRunInGap(submissions) {
 		select {
 		case <-time.After(dryRunRetry):
 		case <-waiting.Done():
@@ -243,6 +245,15 @@ func (s *Server) confirm(ctx context.Context, leader string, request *ledgerv1.S
 		return r.at < len(told) && reason.Reason(told[r.at].GetReason()) == reason.Equivocation
 	}))
 	return response, nil
+}
+
+// dryRunInGap is like dryRun, but on a slow disk it waits for the commit in progress and delays the next one.
+func (s *Server) dryRunInGap(submissions []*state.Submission) (outcomes []state.Outcome, height uint64, known bool) {
+	if s.Machine.CommitTime() < slowCommit {
+		return s.dryRun(submissions)
+	}
+	s.Machine.BetweenBatches(func() { outcomes, height, known = s.dryRun(submissions) })
+	return outcomes, height, known
 }
 
 // dryRun runs the transition on the newest block and discards its effects. It returns the outcomes if no record would

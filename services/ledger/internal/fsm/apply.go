@@ -239,7 +239,10 @@ func (b *batchBuilder) commit(batch storage.Batch) error {
 	begun := time.Now()
 	// A crash before the commit completes leaves nothing of the batch, and no cosignature has left the process. The
 	// engine delivers the entries again, because the applied index is part of the same transaction (rule R4).
-	commit := func() error { return steps.Commit(b.store, batch) }
+	commit := func() error {
+		defer b.commits.Begin()()
+		return steps.Commit(b.store, batch)
+	}
 	if err := withWatchdog(b.hang, deadlineFor(batch.Blocks), b.store.Flushed, commit); err != nil {
 		return err
 	}

@@ -26,6 +26,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/certify"
+	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
 )
 
@@ -58,6 +59,7 @@ type Machine struct {
 	bad     atomic.Uint64 // proposals that were applied as an empty block since start-up
 	goal    atomic.Uint64 // height up to which blocks are being fetched; 0 if no fetch is running
 	entries entryIndices
+	commits ordering.Latency
 
 	prepared prepared
 }
@@ -127,6 +129,16 @@ func (m *Machine) Head() Head { return *m.head.Load() }
 // Visible returns an upper bound on the height of any block that an already completed read of the store may have
 // seen. Rule C3 waits for this height to be certified.
 func (m *Machine) Visible() uint64 { return m.visible.Load() }
+
+// CommitTime returns how long the longest recent commit took, including one in progress.
+func (m *Machine) CommitTime() time.Duration { return m.commits.Longest() }
+
+// BetweenBatches calls f while no batch is being applied. The next batch waits for f.
+func (m *Machine) BetweenBatches(f func()) {
+	m.building.Lock()
+	defer m.building.Unlock()
+	f()
+}
 
 // BadProposals returns how many proposals have applied as an empty block since the start, because they were malformed
 // or their certificate does not belong to this ledger. Each such proposal means that either the proposer or this
