@@ -39,6 +39,18 @@ func SyncDir(dir string) error {
 // Rename is os.Rename for files that another process or goroutine may be reading.
 func Rename(from, to string) error { return os.Rename(from, to) }
 
+// RenameFile is like Rename for a file that is not a directory. It saves the call that examines the target.
+func RenameFile(from, to string) error {
+	err := unix.Rename(from, to)
+	for errors.Is(err, unix.EINTR) {
+		err = unix.Rename(from, to)
+	}
+	if err != nil {
+		return &os.LinkError{Op: "rename", Old: from, New: to, Err: err}
+	}
+	return nil
+}
+
 // Remove is os.Remove for a file that another process or goroutine may be reading.
 func Remove(path string) error { return os.Remove(path) }
 

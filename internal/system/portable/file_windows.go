@@ -66,6 +66,9 @@ func createFile(path string, access uint32, security *windows.SecurityAttributes
 // Rename is like os.Rename but waits briefly while either file is in use.
 func Rename(from, to string) error { return move(from, to, windows.MOVEFILE_REPLACE_EXISTING) }
 
+// RenameFile is like Rename for a file that is not a directory.
+func RenameFile(from, to string) error { return Rename(from, to) }
+
 // LinkOrMove moves the file, because FAT and many network shares have no hard links.
 func LinkOrMove(from, to string) error { return move(from, to, 0) }
 

@@ -140,7 +140,7 @@ func (d *Dir) Overwrite(name string, content []byte) (err error) {
 }
 
 // Rename implements Files.
-func (d *Dir) Rename(from, to string) error { return portable.Rename(d.Path(from), d.Path(to)) }
+func (d *Dir) Rename(from, to string) error { return portable.RenameFile(d.Path(from), d.Path(to)) }
 
 // Remove implements Files.
 func (d *Dir) Remove(name string) error { return portable.Remove(d.Path(name)) }
