@@ -49,8 +49,8 @@ type savedBlock struct {
 }
 
 func (b knownBlock) checksum() string {
-	text := fmt.Appendf(nil, "%d %s %d %d %s %s", b.Height, b.Header, b.CertifiedAt.UnixNano(), b.notBefore().UnixNano(),
-		b.Config, b.Trust)
+	text := fmt.Appendf(nil, "%d %s %d %d %s %s", b.Height, b.Header, b.CertifiedAt.UnixNano(),
+		b.notBefore().UnixNano(), b.Config, b.Trust)
 	return fmt.Sprintf("%08x", crc32.ChecksumIEEE(text))
 }
 
@@ -84,21 +84,25 @@ func loadKnown(files outbox.Files) (*known, error) {
 	if err != nil {
 		return nil, fmt.Errorf("known blocks: %w", err)
 	}
-	var saved []savedBlock
-	if json.Unmarshal(b, &saved) != nil {
-		return k, nil
+	if blocks := intactBlocks(b); validKnownBlocks(blocks) {
+		k.blocks = blocks
+		close(k.some)
 	}
-	var blocks []knownBlock
+	return k, nil
+}
+
+// intactBlocks returns the blocks of a file, without those whose checksum is wrong.
+func intactBlocks(content []byte) (blocks []knownBlock) {
+	var saved []savedBlock
+	if json.Unmarshal(content, &saved) != nil {
+		return nil
+	}
 	for _, s := range saved {
 		if s.Checksum == "" || s.Checksum == s.checksum() {
 			blocks = append(blocks, s.knownBlock)
 		}
 	}
-	if validKnownBlocks(blocks) {
-		k.blocks = blocks
-		close(k.some)
-	}
-	return k, nil
+	return blocks
 }
 
 // validKnownBlocks reports whether the keep method could have written this list. The list must have 1 to maxKnown

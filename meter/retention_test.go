@@ -63,7 +63,8 @@ func TestC8_MaxReceiptsKeepsThoseOfAbandonedBlocks(t *testing.T) {
 	n := receipttest.Found(t, receipttest.Height(1))
 	n.Register("m-1")
 	measure := func(n *receipttest.Network) []byte {
-		return n.Receipt(n.Measure([]int{0, 1}, receipttest.Capture{Meter: "m-1", Samples: receipttest.Pulse(500, 3)})[0])
+		pulse := receipttest.Capture{Meter: "m-1", Samples: receipttest.Pulse(500, 3)}
+		return n.Receipt(n.Measure([]int{0, 1}, pulse)[0])
 	}
 	before := measure(n)
 	continued := n.Clone(t)

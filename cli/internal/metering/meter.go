@@ -173,8 +173,8 @@ func isLinkLost(err error) bool {
 	return hasRemedy && errors.Is(err, meter.ErrDamaged) && !errors.Is(err, meter.ErrOutboxFull)
 }
 
-// deliverAfter takes the error of signing. If the meter has lost its link, deliverAfter sends the intact samples before
-// it returns the error.
+// deliverAfter takes the error of signing. If the meter has lost its link, deliverAfter sends the intact samples
+// before it returns the error.
 func deliverAfter(ctx context.Context, opened *meter.Meter, err error) error {
 	if isLinkLost(err) && opened.Flush(ctx) != nil {
 		waiting := plural.Phrase(opened.Stats().Pending, "sample still waits", "samples still wait")

@@ -56,7 +56,7 @@ func parseLinkCopy(name string) (c linkCopy, ok bool) {
 // copyLink makes the second copy name the given link. The change is durable once queue/ is synced. The caller holds
 // o.adding.
 func (o *Outbox) copyLink(link Head) error {
-	if o.Lost() != nil { // a copy would claim that the link is the newest
+	if o.linkLost() { // a copy would claim that the link is the newest
 		return nil
 	}
 	name := "queue/" + linkCopy{Head: link, Owner: o.owner}.name()

@@ -294,8 +294,8 @@ func (l *life) drain() {
 	}
 }
 
-// damage harms one file while the meter is off.
-func (l *life) damage() {
+// damage harms one file while the meter is off. It harms the preferred kind of file, if there is such a file.
+func (l *life) damage(preferred string) {
 	l.m = l.m.crash(l.rng)
 	byKind := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(l.m.names)) {
@@ -303,6 +303,9 @@ func (l *life) damage() {
 	}
 	kinds := slices.Sorted(maps.Keys(byKind))
 	kind := kinds[l.rng.IntN(len(kinds))]
+	if byKind[preferred] != nil {
+		kind = preferred
+	}
 	name := byKind[kind][l.rng.IntN(len(byKind[kind]))]
 	content := slices.Clone(l.m.names[name])
 	how := harms[l.rng.IntN(len(harms))]
@@ -371,6 +374,18 @@ func (r released) Write(name string, parts ...[]byte) error {
 	return r.memory.Write(name, parts...)
 }
 
+func (r released) Rename(from, to string) error {
+	if strings.Contains(from, linkPrefix) {
+		return nil
+	}
+	return r.memory.Rename(from, to)
+}
+
+func (r released) List(dir string) ([]File, error) {
+	files, err := r.memory.List(dir)
+	return slices.DeleteFunc(files, func(f File) bool { return strings.HasPrefix(f.Name, linkPrefix) }), err
+}
+
 func (released) Overwrite(string, []byte) error { return nil }
 
 // downgrade runs a released build for a while, and leaves the meter off.
@@ -388,8 +403,9 @@ func (l *life) downgrade() {
 		l.require(l.measure() == nil, "the released build does not measure")
 		l.require(l.deliver(l.rng.IntN(3)) == nil, "the released build does not deliver")
 	}
-	if l.rng.IntN(3) == 0 {
-		l.note("receipts archived")
+	if l.rng.IntN(2) == 0 { // only the head file then has the newest link
+		l.note("queue delivered, receipts archived")
+		l.require(l.deliver(len(l.o.Pending())) == nil, "the released build does not deliver")
 		receipts, _ := l.o.Receipts()
 		for _, item := range receipts {
 			l.require(l.m.Remove(ReceiptName(item.Counter)) == nil, "receipt %d cannot be moved", item.Counter)
@@ -414,10 +430,10 @@ func (l *life) step() {
 		l.m.disk = disk{}
 		l.require(l.measure() == nil, "the meter does not measure although there is room")
 	case choice < 28:
-		l.damage()
+		l.damage("")
 	case choice < 29:
 		l.downgrade()
-		l.damage()
+		l.damage([]string{"head", "newest sample", ""}[l.rng.IntN(3)])
 	default:
 		l.downgrade()
 		l.fill()
@@ -444,8 +460,8 @@ func TestModel(t *testing.T) {
 	}
 
 	run(1)
-	want := []string{"second copy missing", "link from the ledger", "remedy", "receipt deleted", "drained on a full disk",
-		"damage on a full disk", "upgrade on a full disk"}
+	want := []string{"second copy missing", "link from the ledger", "remedy", "receipt deleted",
+		"drained on a full disk", "damage on a full disk", "upgrade on a full disk"}
 	for _, kind := range []string{"newest sample", "queue.sample", "head", "standing", "identity", "reserve",
 		"receipts.receipt", "refused.sample", "refused.json"} {
 		for _, how := range harms {

@@ -26,7 +26,7 @@ func (o *Outbox) countReceipt(counter uint64) {
 // SetAsideReceipt moves a damaged receipt to damaged/. The error matches fs.ErrNotExist if there is no such receipt.
 // The receipt stays in place while the link is lost, because its name shows that its counter was used.
 func (o *Outbox) SetAsideReceipt(counter uint64) error {
-	if o.Lost() != nil {
+	if o.linkLost() {
 		return nil
 	}
 	o.settling.Lock()
@@ -63,7 +63,7 @@ const (
 // Prune deletes the receipts that are not among the Options.MaxReceipts with the highest counters, as far as decide
 // allows. It deletes none while the link is lost.
 func (o *Outbox) Prune(decide func(counter uint64) Retention) error {
-	if o.maxReceipts == 0 || o.Lost() != nil {
+	if o.maxReceipts == 0 || o.linkLost() {
 		return nil
 	}
 	o.mu.Lock()

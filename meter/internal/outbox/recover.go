@@ -96,7 +96,7 @@ func identityOf(network digest.Digest, meterID string) string {
 	return fmt.Sprintf("network %s\nmeter %s\n", network, meterID)
 }
 
-var identityForm = regexp.MustCompile(`^network [0-9a-f]{64}\nmeter [!-~]+\n$`)
+var identityForm = regexp.MustCompile(`^network [0-9a-f]{64}\nmeter [[:graph:]]+\n$`)
 
 // claim checks that the outbox belongs to this meter. If the identity file is missing or differs, the other files
 // decide.
@@ -154,7 +154,7 @@ func (o *Outbox) adopt(s *survey) {
 	located := slices.ContainsFunc(s.queued, isHead) || slices.ContainsFunc(s.receipts, isHead) ||
 		slices.ContainsFunc(s.refused, isHead)
 	if !s.saved && !located && len(s.damaged) == 0 {
-		o.report(s.head.Counter, fmt.Errorf("the file that held the newest sample, counter %d, is missing", s.head.Counter))
+		o.report(s.head.Counter, fmt.Errorf("the file of the newest sample, counter %d, is missing", s.head.Counter))
 	}
 	if blockers := s.blockers(); len(blockers) > 0 {
 		o.lost = &lostLink{counter: s.newestCounter(), blockers: blockers}
@@ -172,7 +172,7 @@ func (o *Outbox) Damage() []Damage { return o.found }
 // to the next Open. The caller holds o.settling and o.adding, or is Open.
 func (o *Outbox) repair() error {
 	previous := o.linkName
-	if err := o.copyLink(o.Head()); IgnoreFull(err) != nil {
+	if err := IgnoreFull(o.copyLink(o.Head())); err != nil {
 		return err
 	}
 	if o.linkName == "" { // the disk is full, and an outdated copy must not stay
@@ -220,6 +220,12 @@ type lostLink struct {
 	blockers []damagedFile
 }
 
+func (o *Outbox) linkLost() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.lost != nil
+}
+
 // Lost returns nil if Head is the newest link of the chain. Otherwise the error matches ErrDamaged, and the meter must
 // sign nothing. The queue can still be delivered.
 func (o *Outbox) Lost() error {
@@ -244,7 +250,7 @@ func (o *Outbox) Lost() error {
 // Confirm tells the outbox that the ledger has no newer link than Head. That ends the state that Lost reports, unless
 // a damaged file shows that a higher counter was used.
 func (o *Outbox) Confirm() error {
-	if o.Lost() == nil {
+	if !o.linkLost() {
 		return nil
 	}
 	o.settling.Lock()

@@ -102,8 +102,8 @@ func (o *Outbox) Settle(batch []Settlement) error {
 	return nil
 }
 
-// storeReceipts durably stores the first receipts of a batch, and returns their number. On a full disk it stops early, so
-// that the released samples can make room for the rest.
+// storeReceipts durably stores the first receipts of a batch, and returns their number. On a full disk it stops early,
+// so that the released samples can make room for the rest.
 func (o *Outbox) storeReceipts(batch []Settlement) (stored int, err error) {
 	for _, s := range batch {
 		name := ReceiptName(s.Counter)

@@ -45,7 +45,8 @@ func parseStanding(content []byte) (link Head, checked bool, err error) {
 }
 
 func (o *Outbox) writeStanding(p priority, link Head) error {
-	b, err := json.MarshalIndent(standing{link.Counter, link.Digest, link.CapturedAtUnixNano, checksumOf(link)}, "", "  ")
+	content := standing{link.Counter, link.Digest, link.CapturedAtUnixNano, checksumOf(link)}
+	b, err := json.MarshalIndent(content, "", "  ")
 	if err != nil {
 		return err
 	}

@@ -63,7 +63,10 @@ func takeSurvey(files Files, owner *ownerTag) (*survey, error) {
 	if err := s.readStanding(second, hasSecond); err != nil {
 		return nil, err
 	}
-	return s, s.readAnswered()
+	if err := s.readAnswered(); err != nil {
+		return nil, err
+	}
+	return s, nil
 }
 
 // offer makes a link the head, unless a newer one is known.
@@ -85,7 +88,8 @@ func (s *survey) noteOwner(tag ownerTag) bool {
 }
 
 func (s *survey) noteDamage(name string, counter uint64, content []byte, cause error) {
-	s.damaged = append(s.damaged, damagedFile{name: name, counter: counter, content: digest.Plain(content), cause: cause})
+	file := damagedFile{name: name, counter: counter, content: digest.Plain(content), cause: cause}
+	s.damaged = append(s.damaged, file)
 }
 
 // findLinkCopy returns the second copy of the link. There are several if a backup was restored over the directory.
