@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	// A round is slow if the leader's write takes at least limpFloor, and limpFactor times as long as the followers need
-	// to receive the same entries, write them and answer.
+	// A round is slow if the leader's write takes at least limpFloor, and limpFactor times as long as the followers
+	// need to receive the same entries, write them and answer.
 	limpFloor  = 10 * time.Millisecond
 	limpFactor = 3
 	// A leader limps after limpRounds consecutive slow rounds that span at least limpSpan.

@@ -91,10 +91,15 @@ func (w written) repeats(p part, now time.Time) bool {
 	return known
 }
 
+// maxDialDoublings limits how often the time for a connection doubles. On an overloaded machine, handshakes that are
+// abandoned and repeated would otherwise take the processor time that any one of them needs.
+const maxDialDoublings = 4
+
 // post sends the parcels in an outbox to a replica.
 func (p *peers) post(ctx context.Context, to string, o *outbox) {
 	var conn net.Conn
 	var sent written // entries already written to conn
+	failedDials := 0
 	defer func() {
 		if conn != nil {
 			_ = conn.Close()
@@ -106,10 +111,12 @@ func (p *peers) post(ctx context.Context, to string, o *outbox) {
 			for tries := 0; tries < 2; tries++ { // the peer may have closed an idle connection
 				var err error
 				if conn == nil {
-					if conn, err = p.links.Dial(to, p.timing().Dial); err != nil {
+					if conn, err = p.links.Dial(to, p.timing().Dial<<failedDials); err != nil {
 						conn = nil
+						failedDials = min(failedDials+1, maxDialDoublings)
 						break
 					}
+					failedDials = 0
 					sent = make(written)
 				}
 				_ = conn.SetWriteDeadline(time.Now().Add(writeTimeout))

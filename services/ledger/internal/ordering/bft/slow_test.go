@@ -103,10 +103,11 @@ func TestALimpingLeaderStepsDown(t *testing.T) {
 
 func TestTimeoutsDoubleUpToTheCap(t *testing.T) {
 	var b backoff
-	for _, want := range []time.Duration{1, 2, 4, 8, 16, 32, 60, 60, 60} {
+	for _, seconds := range []int{1, 2, 4, 8, 16, 32, 60, 60, 60} {
+		want := time.Duration(seconds) * time.Second
 		got := Usual().grown(b.load(), 0)
-		if request := got.Forward + got.Complain; request != want*time.Second {
-			t.Errorf("after %d doublings a request may wait %v, want %v", b.load(), request, want*time.Second)
+		if request := got.Forward + got.Complain; request != want {
+			t.Errorf("after %d doublings a request may wait %v, want %v", b.load(), request, want)
 		}
 		b.left()
 	}

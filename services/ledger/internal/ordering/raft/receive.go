@@ -116,7 +116,8 @@ func isHeartbeat(rpc hraft.RPC) bool {
 // leader would otherwise lose its lease whenever its followers' disks are slow. The answer changes no state here (rule
 // R1), and commits nothing: it only keeps the leader from stepping down. Rule R3 bounds how long a write can hang.
 func (t *transport) acknowledge(heartbeat hraft.RPC) {
-	theirs := heartbeat.Command.(*hraft.AppendEntriesRequest).Term
+	m, _ := heartbeat.Command.(*hraft.AppendEntriesRequest) // isHeartbeat has checked the type
+	theirs := m.Term
 	ours := t.term()
 	self := []byte(t.config.NodeID)
 	heartbeat.Respond(&hraft.AppendEntriesResponse{

@@ -33,9 +33,10 @@ type transport struct {
 
 	// These are set before the library starts.
 	leaderView leaderView
-	term       func() uint64                                                                // returns the library's current term
-	beat       time.Duration                                                                // pipeline.beat
-	sending    func(peer string, m *hraft.AppendEntriesRequest) *hraft.AppendEntriesRequest // test hook
+	// term returns the library's current term.
+	term    func() uint64
+	beat    time.Duration                                                                // pipeline.beat
+	sending func(peer string, m *hraft.AppendEntriesRequest) *hraft.AppendEntriesRequest // test hook
 
 	appendTimes appendTimes
 	voteAnswers ordering.Latency // of the peers' answers to requests for votes and pre-votes
