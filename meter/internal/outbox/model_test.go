@@ -460,6 +460,7 @@ func TestModel(t *testing.T) {
 	}
 
 	run(1)
+	run(13947535044336687530) // a missing sample, a released build, and then a damaged standing file
 	want := []string{"second copy missing", "link from the ledger", "remedy", "receipt deleted",
 		"drained on a full disk", "damage on a full disk", "upgrade on a full disk"}
 	for _, kind := range []string{"newest sample", "queue.sample", "head", "standing", "identity", "reserve",

@@ -82,6 +82,7 @@ type Outbox struct {
 	maxBytes    int64
 	maxReceipts int
 	found       []Damage      // see Damage
+	missing     uint64        // the counter of the newest sample, if Open found its link but none of its files
 	damaged     []damagedFile // the files that repair sets aside
 
 	settling sync.Mutex // serialises moves out of the queue; taken before adding

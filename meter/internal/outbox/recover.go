@@ -153,7 +153,10 @@ func (o *Outbox) adopt(s *survey) {
 	isHead := func(item Item) bool { return item.Counter == s.head.Counter }
 	located := slices.ContainsFunc(s.queued, isHead) || slices.ContainsFunc(s.receipts, isHead) ||
 		slices.ContainsFunc(s.refused, isHead)
-	if !s.saved && !located && len(s.damaged) == 0 {
+	if !s.saved && !located {
+		o.missing = s.head.Counter
+	}
+	if o.missing != 0 && len(s.damaged) == 0 {
 		o.report(s.head.Counter, fmt.Errorf("the file of the newest sample, counter %d, is missing", s.head.Counter))
 	}
 	if blockers := s.blockers(); len(blockers) > 0 {
@@ -186,6 +189,12 @@ func (o *Outbox) repair() error {
 		}
 	}
 
+	if o.missing != 0 {
+		if err := o.markMissing(o.missing); err != nil {
+			return IgnoreFull(err)
+		}
+	}
+
 	// A damaged standing file goes first, because saving the head would overwrite it.
 	if err := o.setAsideDamaged(func(name string) bool { return name == standingName }); err != nil {
 		return IgnoreFull(err)
@@ -194,6 +203,18 @@ func (o *Outbox) repair() error {
 		return IgnoreFull(err)
 	}
 	return IgnoreFull(o.setAsideDamaged(func(name string) bool { return name == headName || dirOf(name) == "queue" }))
+}
+
+// markMissing puts an empty file into damaged/ in place of a missing sample. If the sample's link is lost later, that
+// file still shows that the counter was used.
+func (o *Outbox) markMissing(counter uint64) error {
+	if _, err := o.files.Read(damagedName(counter)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := o.files.Write(damagedName(counter)); err != nil {
+		return err
+	}
+	return o.files.SyncDir("damaged")
 }
 
 // setAsideDamaged moves the selected damaged files to damaged/, unless they have been replaced.

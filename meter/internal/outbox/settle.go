@@ -195,7 +195,11 @@ func (o *Outbox) setAside(counter uint64) error {
 	if err := o.keepHead(forHead, counter); err != nil {
 		return err
 	}
-	if err := ignoreNotExist(move(o.files, queueName(counter), damagedName(counter))); err != nil {
+	err := move(o.files, queueName(counter), damagedName(counter))
+	if errors.Is(err, fs.ErrNotExist) {
+		err = o.markMissing(counter)
+	}
+	if err != nil {
 		return fmt.Errorf("move sample %d to the damaged store: %w", counter, err)
 	}
 	o.forget(counter, func() {})
