@@ -57,7 +57,7 @@ func (o options) limp(ctx context.Context, seed uint64, engine notation.Engine) 
 		return nil, err
 	}
 	r, err := n.one(ctx, seed, limpingSchedule(seed, o.layout.nodes()), limpAt+limpFor, o.sayer(name+": "))
-	if err := errors.Join(err, n.close()); err != nil {
+	if err := errors.Join(err, n.close(), ctx.Err()); err != nil { // an interrupted history has no result
 		return nil, err
 	}
 	if len(r.Violations) > 0 {
