@@ -313,8 +313,11 @@ func (l *life) damage(preferred string) {
 		how = "missing"
 	}
 	// Nothing shows that the only copy of something is missing, or whose directory has no sample and no identity.
-	unowned := kind == "identity" && how == "flipped"
-	if !l.twice && (how == "missing" || unowned) {
+	unowned := kind == "identity" && how == "flipped" && !l.twice
+	stem := strings.TrimSuffix(name, path.Ext(name))
+	halfRefusal := path.Dir(name) == "refused" && l.exists(stem+".sample") != l.exists(stem+".json")
+	lastTrace := how == "missing" && (!l.twice || halfRefusal || kind == "damaged.sample")
+	if lastTrace || unowned {
 		l.restart()
 		return
 	}
@@ -346,6 +349,11 @@ func (l *life) damage(preferred string) {
 	}
 	l.restart()
 	l.twice = l.twice && !l.m.disk.limited
+}
+
+func (l *life) exists(name string) bool {
+	_, ok := l.m.names[name]
+	return ok
 }
 
 var harms = []string{"emptied", "truncated", "flipped", "missing"}
@@ -460,6 +468,8 @@ func TestModel(t *testing.T) {
 	}
 
 	run(1)
+	run(2612347312483128493)  // a failed move into the reserve, and then a power cut
+	run(15403141821934974020) // a missing refused sample, a released build, and then a damaged head
 	run(13947535044336687530) // a missing sample, a released build, and then a damaged standing file
 	want := []string{"second copy missing", "link from the ledger", "remedy", "receipt deleted",
 		"drained on a full disk", "damage on a full disk", "upgrade on a full disk"}

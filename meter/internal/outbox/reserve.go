@@ -36,7 +36,8 @@ const (
 type reserve struct {
 	files Files
 
-	mu       sync.Mutex // guards complete and the spare files
+	mu       sync.Mutex // guards the rest, and the spare files
+	unsynced string     // the directory of a file whose move into the reserve may not be durable, or ""
 	complete bool       // every spare file has its full size
 }
 
@@ -75,8 +76,15 @@ func padding() []byte {
 	return b
 }
 
-// list returns the spare files that hold any space, largest first.
+// list returns the spare files that hold any space, largest first. They may be overwritten, because none of them can
+// return to its earlier name after a power cut.
 func (r *reserve) list() ([]File, error) {
+	if r.unsynced != "" {
+		if err := r.files.SyncDir(r.unsynced); err != nil {
+			return nil, err
+		}
+		r.unsynced = ""
+	}
 	files, err := r.files.List(".")
 	files = slices.DeleteFunc(files, func(f File) bool { return f.Size == 0 || !slices.Contains(spareNames, f.Name) })
 	slices.SortStableFunc(files, func(a, b File) int { return cmp.Compare(b.Size, a.Size) })
@@ -133,8 +141,11 @@ func (r *reserve) release(name string) error {
 		if slices.ContainsFunc(spares, func(f File) bool { return f.Name == spare }) {
 			continue
 		}
-		// The move is durable, so the file cannot return to its old name after it has been overwritten.
-		if err := move(r.files, name, spare); !portable.IsDiskFull(err) {
+		err := move(r.files, name, spare)
+		if err != nil {
+			r.unsynced = dirOf(name)
+		}
+		if !portable.IsDiskFull(err) {
 			return ignoreNotExist(err)
 		}
 		break

@@ -125,6 +125,11 @@ func parseReceiptFile(content []byte) (*sample.Sample, []byte, error) {
 	return r.Sample, nil, nil
 }
 
+// parseReasonFile always fails. The reason for a refusal shows that its counter was used, but has no checksum.
+func parseReasonFile([]byte) (*sample.Sample, []byte, error) {
+	return nil, nil, errors.New("the refused sample is damaged or missing")
+}
+
 // readLink returns the link in a file, or the zero Head if the file is missing or damaged. counter is the counter in
 // the file's name, or 0.
 func (s *survey) readLink(name string, counter uint64, parse linkParser) (link Head, stem []byte, err error) {
@@ -216,7 +221,14 @@ func (s *survey) readAnswered() (err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return s.readNewer(setAside, damagedName, parseSampleFile)
+	if err := s.readNewer(setAside, damagedName, parseSampleFile); err != nil {
+		return err
+	}
+	reasons, err := list(s.files, "refused", ".json")
+	if err != nil {
+		return err
+	}
+	return s.readNewer(reasons, reasonName, parseReasonFile)
 }
 
 func (s *survey) readNewer(items []Item, nameOf func(uint64) string, parse linkParser) error {
