@@ -2,7 +2,7 @@
 // and signs one sample for each quarter hour. The bridge signs, not the meter: README.md explains what that leaves
 // unproven.
 //
-//	go run ./examples/meter-p1 [-replay] [-utc-offset 1h] METER-DIRECTORY TRUST GATEWAY GATEWAY-KEY SOURCE
+//	go run ./examples/meter-p1 [FLAGS] METER-DIRECTORY TRUST GATEWAY GATEWAY-KEY SOURCE
 //
 // The first four arguments are those of meter-go. SOURCE is a serial device, a named pipe, a file, or - for stdin.
 package main
@@ -34,8 +34,9 @@ const (
 func main() {
 	replay := flag.Bool("replay", false, "accept old telegrams, such as those of a recording")
 	offset := flag.Duration("utc-offset", time.Hour, "offset of the meter's winter time from UTC")
+	maxReceipts := flag.Int("max-receipts", 0, "keep only this many receipts; 0 keeps all")
 	flag.Parse()
-	if err := run(flag.Args(), *replay, *offset); err != nil {
+	if err := run(flag.Args(), *replay, *offset, *maxReceipts); err != nil {
 		logf("%v", err)
 		os.Exit(1)
 	}
@@ -43,7 +44,7 @@ func main() {
 
 func logf(format string, args ...any) { fmt.Fprintf(os.Stderr, "meter-p1: "+format+"\n", args...) }
 
-func run(args []string, replay bool, offset time.Duration) (err error) {
+func run(args []string, replay bool, offset time.Duration, maxReceipts int) (err error) {
 	if len(args) != 5 {
 		return errors.New("usage: meter-p1 [FLAGS] METER-DIRECTORY TRUST GATEWAY GATEWAY-KEY SOURCE")
 	}
@@ -58,6 +59,7 @@ func run(args []string, replay bool, offset time.Duration) (err error) {
 	if err := checkRegistration(directory); err != nil {
 		return err
 	}
+	config.MaxReceipts = maxReceipts
 	config.OnAlarm = func(a meter.Alarm) { logf("alarm: %v", a.Err) }
 	config.OnReceipt = func(r meter.Receipt) { fmt.Printf("sample %d is certified: %s\n", r.Counter, r.Path) }
 	m, err := meter.Open(context.Background(), config) // its lock also keeps a second bridge away from the state
