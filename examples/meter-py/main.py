@@ -120,7 +120,7 @@ def submit(connection: Connection, waiting: Path, trust: tlog.TrustBundle, said:
     if report["verdict"] != verify.VERIFIED or judged.measurement["header"] != request.header:
         raise Failure("the gateway gave no receipt of this sample: " + report["conclusion"])
     receipt = waiting.with_suffix(".receipt")
-    receipt.write_bytes(answer.receipt.receipt)
+    meter.write_durably(str(receipt), answer.receipt.receipt)
     waiting.unlink()
     connection.record_progress()
     print("sample %d is certified: %s" % (judged.header["counter"], receipt))

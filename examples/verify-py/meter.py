@@ -9,6 +9,7 @@ judges it.
 """
 import json
 import os
+import re
 import sys
 
 from cryptography.hazmat.primitives import serialization
@@ -19,6 +20,20 @@ import raw
 import statements
 import tlog
 import wire
+
+
+def write_durably(path: str, content: bytes) -> None:
+    """Replaces a file, so that a power cut leaves either the old content or the new one."""
+    with open(path + ".new", "wb") as file:
+        file.write(content)
+        file.flush()
+        os.fsync(file.fileno())
+    os.replace(path + ".new", path)
+    folder = os.open(os.path.dirname(path) or ".", os.O_RDONLY)
+    try:
+        os.fsync(folder)
+    finally:
+        os.close(folder)
 
 
 class Outbox:
@@ -32,11 +47,23 @@ class Outbox:
             self.counter, self.previous = saved["counter"], bytes.fromhex(saved["previous"])
         else:
             self.counter, self.previous = first_counter, b""
+        self._count_newest()
+
+    def _count_newest(self) -> None:
+        """Counts a sample that was stored just before a power cut. It will be sent, so its counter is used (F4)."""
+        names = sorted(name for name in os.listdir(self.folder) if re.fullmatch(r"\d{20}\.json", name))
+        if not names or int(names[-1][:20]) < self.counter:
+            return
+        with open(os.path.join(self.folder, names[-1])) as file:
+            header = bytes.fromhex(json.load(file)["header"])
+        self._count(int(names[-1][:20]), crypto.digest("sample", crypto.pae(crypto.SAMPLE_HEADER, header)))
 
     def keep(self, counter, digest, sample):
-        """Makes sample, counter and digest durable, in this order: a sample whose counter is not yet counted is made anew
-        after a power cut, and was never sent (F4)."""
+        """Makes the sample durable, and then its counter and digest."""
         self._write(os.path.join(self.folder, "%020d.json" % counter), sample)
+        self._count(counter, digest)
+
+    def _count(self, counter: int, digest: bytes) -> None:
         self._write(self.state, {"counter": counter + 1, "previous": digest.hex()})
         self.counter, self.previous = counter + 1, digest
 
@@ -48,16 +75,7 @@ class Outbox:
         return behind
 
     def _write(self, path, value):
-        with open(path + ".new", "w") as file:
-            json.dump(value, file)
-            file.flush()
-            os.fsync(file.fileno())
-        os.replace(path + ".new", path)
-        folder = os.open(self.folder, os.O_RDONLY)
-        try:
-            os.fsync(folder)
-        finally:
-            os.close(folder)
+        write_durably(path, json.dumps(value).encode())
 
 
 class Memory(Outbox):

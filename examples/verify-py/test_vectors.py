@@ -331,6 +331,21 @@ class Vectors(unittest.TestCase):
             again = meter.Outbox(folder, 7)
             self.assertEqual((again.counter, again.previous), (8, bytes(range(32))))
 
+    def test_outbox_counts_a_sample_that_was_stored_just_before_a_power_cut(self) -> None:
+        with tempfile.TemporaryDirectory() as folder:
+            own = meter.Meter(bytes(32), "a", 1, 1000, bytes(32), meter.Outbox(folder, 1))
+            own.sample([[1]], 1, 1, 1, bytes(32), 1)
+            with open(own.outbox.state, "rb") as file:
+                outdated = file.read()
+            own.sample([[2]], 2, 1, 1, bytes(32), 1)
+            with open(own.outbox.state, "wb") as file:
+                file.write(outdated)
+
+            meter.Outbox(folder, 1)
+            os.remove(os.path.join(folder, "%020d.json" % 2))  # it has been delivered
+            again = meter.Outbox(folder, 1)
+            self.assertEqual((again.counter, again.previous), (3, own.outbox.previous))
+
     def test_ledger(self):
         """Leaf by leaf: roots, header digests and running digests of the administrative records."""
         v, hashes, admin, previous, size = load("ledger.json"), [], bytes(32), b"", 0
