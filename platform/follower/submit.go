@@ -15,9 +15,11 @@ import (
 )
 
 const (
-	// submitTimeout is how long one replica may take to answer a submission.
-	// Submissions are idempotent.
+	// submitTimeout is how long one replica may take to answer a submission before the next one is asked too.
+	// Submissions are idempotent. The first call continues for slowTimes that long, because on slow disks every replica
+	// needs longer, and a submission that is always cancelled is recorded but never answered.
 	submitTimeout = 10 * time.Second
+	slowTimes     = 9
 	// doubtAfter is how long a submission may be pending before the follower probes the replica's status, and the
 	// interval between probes. pingTimeout is the timeout of a probe. The follower stops waiting for a replica that
 	// does not respond or knows no leader, because a machine that is down does not close its connections. It keeps
@@ -75,6 +77,12 @@ func (f *Follower) SubmitChecked(ctx context.Context, request *ledgerv1.SubmitRe
 	asked := 0
 	inFlight := 0
 	passed := make(map[int]bool)
+	var timers []*time.Timer
+	defer func() {
+		for _, timer := range timers {
+			timer.Stop()
+		}
+	}()
 	ask := func() {
 		if asked == len(order) {
 			return
@@ -82,10 +90,12 @@ func (f *Follower) SubmitChecked(ctx context.Context, request *ledgerv1.SubmitRe
 		at := order[asked]
 		asked++
 		inFlight++
+		due := f.patience + allowance(request)
 		if anyReplicaAccepts {
-			due := max(replicas.list[at].atLeast(f.late, lateTrips)+allowance(request), lateTimes*time.Duration(f.took.Load()))
-			time.AfterFunc(due, func() { late <- at }) // buffered, never blocks
+			hedge := replicas.list[at].atLeast(f.late, lateTrips) + allowance(request)
+			due = min(due, max(hedge, lateTimes*time.Duration(f.took.Load())))
 		}
+		timers = append(timers, time.AfterFunc(due, func() { late <- at })) // buffered, never blocks
 		go f.ask(ctx, at, replicas.list[at], request, answers, unreachable)
 	}
 	var failures []error
@@ -111,7 +121,7 @@ func (f *Follower) SubmitChecked(ctx context.Context, request *ledgerv1.SubmitRe
 			pass(at, errGone)
 		case at := <-late:
 			if !passed[at] {
-				replicas.list[at].overdue.Store(true)
+				replicas.list[at].overdue.Store(anyReplicaAccepts) // over Raft, only the leader can answer
 				ask()
 			}
 		case <-lastReplicaTimeout:
@@ -237,7 +247,7 @@ func (f *Follower) seek(c *contact) {
 // index on unreachable.
 func (f *Follower) ask(ctx context.Context, at int, c *contact, request *ledgerv1.SubmitRequest,
 	answers chan<- answer, unreachable chan<- int) {
-	ctx, cancel := context.WithTimeout(ctx, f.patience+allowance(request))
+	ctx, cancel := context.WithTimeout(ctx, slowTimes*f.patience+allowance(request))
 	defer cancel()
 	go func() {
 		if f.lost(ctx, c) {

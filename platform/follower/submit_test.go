@@ -496,3 +496,36 @@ func TestSubmitWaitsForAReplicaThatIsBusy(t *testing.T) {
 		t.Errorf("%v, %v", response, err)
 	}
 }
+
+// On slow disks, every replica answers only after the next one has been asked.
+func TestSubmitTakesALateAnswer(t *testing.T) {
+	l := populated(t)
+	secondAsked := make(chan struct{})
+	first := l.Serve(t, "first", func(r *ledgertest.Replica) {
+		r.OnSubmit = func(ctx context.Context, _ *ledgerv1.SubmitRequest) error {
+			select {
+			case <-secondAsked:
+			case <-ctx.Done():
+			}
+			return ctx.Err()
+		}
+	})
+	second := l.Serve(t, "second", func(r *ledgertest.Replica) {
+		r.OnSubmit = func(ctx context.Context, _ *ledgerv1.SubmitRequest) error {
+			close(secondAsked)
+			<-ctx.Done()
+			return ctx.Err()
+		}
+	})
+	f := open(t, l, first, second)
+	f.patience = 2 * time.Second
+	f.doubt = time.Hour
+	var leaf []byte
+	l.Do(func(n *statetest.Network) {
+		leaf = n.Sign(n.MeterRegistration("meter-late", statetest.Key("late")), statetest.Body())
+	})
+	if response, err := f.Submit(within(t), &ledgerv1.SubmitRequest{Records: [][]byte{leaf}}); err != nil ||
+		!response.GetOutcomes()[0].GetAccepted() {
+		t.Errorf("%v, %v", response, err)
+	}
+}
