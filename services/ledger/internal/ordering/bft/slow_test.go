@@ -44,8 +44,8 @@ func (c *cluster) settles(first, second string) {
 }
 
 func TestSlowDisksDecideWithoutChangingViewsForEver(t *testing.T) {
-	t.Parallel()
 	testtier.Integration(t)
+	t.Parallel()
 	const flush = 600 * time.Millisecond
 	for name, test := range map[string]struct {
 		slow      []int // by their turn to lead
@@ -86,8 +86,8 @@ func TestSlowDisksDecideWithoutChangingViewsForEver(t *testing.T) {
 }
 
 func TestALimpingLeaderStepsDown(t *testing.T) {
-	t.Parallel()
 	testtier.Integration(t)
+	t.Parallel()
 	c := newCluster(t, "a", "b", "c", "d")
 	c.tune = onlyWhenTold
 	turn := c.inTurn()
