@@ -8,6 +8,7 @@ package fsm
 //	commit      makes the whole batch durable, and then publishes the cosignatures
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -255,6 +256,9 @@ func (b *batchBuilder) commit(batch storage.Batch) error {
 	if err := b.setHead(b.head); err != nil {
 		return err
 	}
+	if err := b.renewAfter(time.Since(begun)); err != nil {
+		return err
+	}
 	// A crash from here on leaves the blocks, the lock and the newest cosignature on disk. The replica resumes
 	// from them at its next start, and cannot sign a conflicting tree (rule C1).
 	for i := range batch.Blocks {
@@ -266,6 +270,22 @@ func (b *batchBuilder) commit(batch storage.Batch) error {
 		}
 	}
 	return b.reportRefused()
+}
+
+// renewAfter renews the batch's newest cosignature if the commit was slow (rule C2). Its time stamp is from before the
+// commit, and sets the time of the next block. That block would refuse the newest captures as FUTURE_DATED (rule S2).
+func (b *batchBuilder) renewAfter(commit time.Duration) error {
+	const slowCommit = time.Second
+	newest := len(b.signed) - 1
+	if commit < slowCommit || b.signed[newest] == nil {
+		return nil
+	}
+	renewed, err := b.signer.Refresh(*b.signed[newest])
+	if err != nil {
+		return fmt.Errorf("renew the cosignature of block %d: %w", b.signed[newest].Height, err)
+	}
+	b.signed[newest] = cmp.Or(renewed, b.signed[newest])
+	return nil
 }
 
 // reportRefused passes the refused certificates to the collector once it knows the batch's blocks. This happens

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -72,6 +74,24 @@ func TestC2_ExactCosignatureAfterARestart(t *testing.T) {
 	r.measure(m.Capture())
 	if got, want := r.store.Lock().Height, r.machine.Head().Block.Height; got != want {
 		t.Errorf("the block after a restart left the lock at %d, want %d", got, want)
+	}
+}
+
+func TestC2_ASlowCommitRenewsItsCosignature(t *testing.T) {
+	for commit, wantAge := range map[time.Duration]int64{time.Millisecond: 12, 12 * time.Second: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			r, m := ready(t)
+			r.machine.committed = func([]storage.Block, time.Duration) {
+				<-time.After(commit)
+				r.n.NowUnix += 12
+			}
+			batch := r.n.Batch(m.Capture())
+			r.apply(r.entry(&replicav1.Submission{Records: batch.Records(), RawVectors: batch.Raw}))
+			stamp := int64(r.published[len(r.published)-1].Cosignature.TimestampUnix)
+			if age := r.n.NowUnix - stamp; age != wantAge {
+				t.Errorf("after a commit of %s, the cosignature is %d s old, want %d", commit, age, wantAge)
+			}
+		})
 	}
 }
 
