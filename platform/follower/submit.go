@@ -19,7 +19,7 @@ const (
 	// Submissions are idempotent. The first call continues for slowTimes that long, because on slow disks every replica
 	// needs longer, and a submission that is always cancelled is recorded but never answered.
 	submitTimeout = 10 * time.Second
-	slowTimes     = 9
+	slowTimes     = 12
 	// doubtAfter is how long a submission may be pending before the follower probes the replica's status, and the
 	// interval between probes. pingTimeout is the timeout of a probe. The follower stops waiting for a replica that
 	// does not respond or knows no leader, because a machine that is down does not close its connections. It keeps

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/core/tlog"
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
@@ -44,10 +45,11 @@ type endorserHealth struct {
 	endorsers func() []*endorser
 	replicas  func() []ledgerv1.LedgerServiceClient
 	serve     func(enough, certification bool)
-	stalled   atomic.Bool  // at least half of the answering replicas report no certification
-	streak    int          // number of consecutive polls that disagreed with the current verdict (stalled)
-	answered  atomic.Int64 // replicas that answered the last poll
-	enough    bool         // whether there are enough endorsers, as last passed to serve
+	diskTime  func(perBlock time.Duration) // called after each poll of the replicas; may be nil
+	stalled   atomic.Bool                  // at least half of the answering replicas report no certification
+	streak    int                          // number of consecutive polls that disagreed with the current verdict (stalled)
+	answered  atomic.Int64                 // replicas that answered the last poll
+	enough    bool                         // whether there are enough endorsers, as last passed to serve
 
 	wanted []endorsing.Approval // the relevant approvals, as read from the ledger
 	admin  digest.Digest        // administrative digest at the time when the approvals above were read
@@ -156,6 +158,14 @@ func satisfiable(approvals []endorsing.Approval, contracted map[string]map[strin
 	return able
 }
 
+// quorumDiskTime returns the time that the slowest disk of a quorum needs. times has 0 for a replica that has not
+// answered. Each of those takes the place of a slow one that the quorum could have done without.
+func quorumDiskTime(times []time.Duration, answered int) time.Duration {
+	spare := max(tlog.MaxFaulty(len(times))-(len(times)-answered), 0)
+	slices.Sort(times)
+	return times[len(times)-1-spare]
+}
+
 // followCertification asks the replicas whether certification is advancing, and logs changes. If no replica
 // answers, certification counts as stalled.
 func (a *endorserHealth) followCertification(ctx context.Context) {
@@ -163,13 +173,16 @@ func (a *endorserHealth) followCertification(ctx context.Context) {
 	defer cancel()
 	var asking sync.WaitGroup
 	var answered, stalled atomic.Int64
-	for _, replica := range a.replicas() {
+	replicas := a.replicas()
+	diskTimes := make([]time.Duration, len(replicas))
+	for i, replica := range replicas {
 		asking.Go(func() {
 			status, err := replica.GetStatus(ctx, &ledgerv1.GetStatusRequest{})
 			if err != nil {
 				return
 			}
 			answered.Add(1)
+			diskTimes[i] = time.Duration(status.GetDiskTimeMillis()) * time.Millisecond
 			if status.GetStandsStill() {
 				stalled.Add(1)
 			}
@@ -180,6 +193,9 @@ func (a *endorserHealth) followCertification(ctx context.Context) {
 		return
 	}
 	a.answered.Store(answered.Load())
+	if a.diskTime != nil && answered.Load() > 0 {
+		a.diskTime(quorumDiskTime(diskTimes, int(answered.Load())))
+	}
 	now := answered.Load() == 0 || stalled.Load() > 0 && 2*stalled.Load() >= answered.Load()
 	if now == a.stalled.Load() {
 		a.streak = 0

@@ -166,3 +166,21 @@ func TestAttendanceJudgesItsOwnModules(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheDisksThatAQuorumNeedsCount(t *testing.T) {
+	const quick, slow = time.Millisecond, 10 * time.Second
+	for name, test := range map[string]struct {
+		times    []time.Duration
+		answered int
+		want     time.Duration
+	}{
+		"one is slow":                 {[]time.Duration{slow, quick, quick, quick}, 4, quick},
+		"two are slow":                {[]time.Duration{slow, quick, slow, quick}, 4, slow},
+		"one is slow, another down":   {[]time.Duration{slow, 0, quick, quick}, 3, slow},
+		"the only configured is slow": {[]time.Duration{slow}, 1, slow},
+	} {
+		if got := quorumDiskTime(test.times, test.answered); got != test.want {
+			t.Errorf("%s: %s, want %s", name, got, test.want)
+		}
+	}
+}

@@ -201,6 +201,7 @@ func New(c Config, log *slog.Logger) (_ *Service, err error) {
 			n.Server.SetServing(rpcserver.Endorsers, enough)
 			n.Server.SetServing(rpcserver.Certification, certification)
 		}, n.Log)
+	s.health.diskTime = s.gateway.SetDiskTime
 	n.Probes["samples"] = s.gateway.Probe
 	if err := n.OpenAdmin(c.Admin, s.health.why); err != nil {
 		return nil, err

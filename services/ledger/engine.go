@@ -3,6 +3,7 @@ package ledger
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 )
@@ -26,6 +27,7 @@ func (l *lateEngine) IsLeader() bool                           { return l.get().
 func (l *lateEngine) Leader() (string, bool)                   { return l.get().Leader() }
 func (l *lateEngine) LeaderChanges() (<-chan struct{}, func()) { return l.get().LeaderChanges() }
 func (l *lateEngine) Barrier(ctx context.Context) error        { return l.get().Barrier(ctx) }
+func (l *lateEngine) LogTime() time.Duration                   { return l.get().LogTime() }
 
 func (l *lateEngine) Submit(ctx context.Context, entry []byte) ordering.Proposal {
 	return l.get().Submit(ctx, entry)
@@ -36,6 +38,7 @@ type notRunning struct{ ordering.Orderer }
 
 func (notRunning) Accepts() bool                            { return false }
 func (notRunning) CheckFiles() error                        { return nil }
+func (notRunning) LogTime() time.Duration                   { return 0 }
 func (notRunning) IsLeader() bool                           { return false }
 func (notRunning) Leader() (string, bool)                   { return "", false }
 func (notRunning) LeaderChanges() (<-chan struct{}, func()) { return nil, func() {} }

@@ -456,6 +456,9 @@ type GetStatusResponse struct {
 	HistoryFrom uint64 `protobuf:"varint,17,opt,name=history_from,json=historyFrom,proto3" json:"history_from,omitempty"`
 	// history_fetched is the height up to which such a replica has fetched and verified the blocks since the genesis.
 	HistoryFetched uint64 `protobuf:"varint,18,opt,name=history_fetched,json=historyFetched,proto3" json:"history_fetched,omitempty"`
+	// disk_time_millis is how long this replica's disks have recently needed to order and store one block. It is 0 if the
+	// replica has written nothing for a minute, or if its build does not report it.
+	DiskTimeMillis uint32 `protobuf:"varint,19,opt,name=disk_time_millis,json=diskTimeMillis,proto3" json:"disk_time_millis,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -612,6 +615,13 @@ func (x *GetStatusResponse) GetHistoryFrom() uint64 {
 func (x *GetStatusResponse) GetHistoryFetched() uint64 {
 	if x != nil {
 		return x.HistoryFetched
+	}
+	return 0
+}
+
+func (x *GetStatusResponse) GetDiskTimeMillis() uint32 {
+	if x != nil {
+		return x.DiskTimeMillis
 	}
 	return 0
 }
@@ -4096,7 +4106,7 @@ const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"\x10certified_height\x18\x02 \x01(\x04R\x0fcertifiedHeight\x12\x16\n" +
 	"\x06leader\x18\x03 \x01(\tR\x06leader\"A\n" +
 	"\x10GetStatusRequest\x12-\n" +
-	"\x12with_participation\x18\x01 \x01(\bR\x11withParticipation\"\x8e\x05\n" +
+	"\x12with_participation\x18\x01 \x01(\bR\x11withParticipation\"\xb8\x05\n" +
 	"\x11GetStatusResponse\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\tR\x06origin\x12\x1d\n" +
@@ -4120,7 +4130,8 @@ const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"signs_from\x18\x0f \x01(\x04R\tsignsFrom\x12!\n" +
 	"\fstands_still\x18\x10 \x01(\bR\vstandsStill\x12!\n" +
 	"\fhistory_from\x18\x11 \x01(\x04R\vhistoryFrom\x12'\n" +
-	"\x0fhistory_fetched\x18\x12 \x01(\x04R\x0ehistoryFetched\"\xa8\x01\n" +
+	"\x0fhistory_fetched\x18\x12 \x01(\x04R\x0ehistoryFetched\x12(\n" +
+	"\x10disk_time_millis\x18\x13 \x01(\rR\x0ediskTimeMillis\"\xa8\x01\n" +
 	"\bCosigner\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x16\n" +
 	"\x06height\x18\x02 \x01(\x04R\x06height\x12%\n" +

@@ -18,6 +18,9 @@ const (
 	// maxOverlapWait is how long a smaller batch waits for the batches in flight. It decides the rate of batches when
 	// a round takes long, because the organisations are far apart.
 	maxOverlapWait = 200 * time.Millisecond
+	// That wait doubles with every doublingBatches in flight, up to maxDoublings times. The pipeline then lasts for a
+	// round of 90 s, and the wait stays below maxWait.
+	doublingBatches, maxDoublings = 12, 4
 	// regroupWait is how long a batch waits for a crowd of meters that have just been answered and are sending again.
 	// Otherwise the first few of them would take a whole batch and a whole block.
 	regroupWait = 40 * time.Millisecond
@@ -178,13 +181,17 @@ func (b *batcher) due(now time.Time) time.Time {
 	if b.leftover || len(b.waiting) >= b.sampleLimit || b.bytes >= b.byteLimit() {
 		return now
 	}
+	oldest := b.waiting[0]
+	if doublings := min(b.batchesInFlight/doublingBatches, maxDoublings); doublings > 0 {
+		// Small batches would otherwise fill the pipeline during a slow round, and further samples would be refused.
+		return oldest.queued.Add(maxOverlapWait << doublings)
+	}
 	if b.pacer.bucket.Empty(now) && holdable(b.waiting) {
 		return b.pacer.due // waiting for the batches in flight would put this gateway out of step with the others
 	}
 	// Each batch has a fixed cost equal to that of a hundred samples. So a further batch is sent early only when the
 	// others are waiting for the ledger and it would contain half of all pending samples. Endorsers then compute
 	// while replicas wait for their disks.
-	oldest := b.waiting[0]
 	switch {
 	case b.endorsing == 0 && len(b.waiting) >= max(b.held/2, minOverlapBatch):
 		return now
@@ -243,6 +250,8 @@ type flight struct {
 	bytes      int
 	totalBytes int // the batcher's bytesInFlight when it was cut
 	endorsing  bool
+
+	diskAllowance time.Duration // the part of the round that slow disks explain; set by send, without the mutex
 }
 
 // cut removes the batch from the waiting samples. It has at most sampleLimit samples, and none if lanes have
@@ -287,7 +296,7 @@ func (f *flight) land() {
 	b := f.batcher
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.resize(max(f.totalBytes, b.bytesInFlight), time.Since(f.departed))
+	b.resize(max(f.totalBytes, b.bytesInFlight), time.Since(f.departed)-f.diskAllowance)
 	b.batchesInFlight--
 	b.inFlight -= f.samples
 	b.bytesInFlight -= f.bytes

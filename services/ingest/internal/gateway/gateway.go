@@ -72,6 +72,7 @@ type Gateway struct {
 	counts     counts
 	deliveries deliveries
 	drain      *drainState
+	diskTime   atomic.Int64             // see SetDiskTime
 	Traces     *tracing.Traces          // set before Run; nil if tracing is off
 	Took       func(took time.Duration) // set before Run; called with each answer's latency; may be nil
 	// set before Run; minimum time between a busy gateway's small batches; 0 disables pacing

@@ -19,8 +19,13 @@ import (
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
 
-// placeTimeout is how long a replica may take to report a meter's position.
-const placeTimeout = 2 * time.Second
+const (
+	// placeTimeout is how long a replica may take to report a meter's position.
+	placeTimeout = 2 * time.Second
+	// maxPlaceGrace limits the further wait for a first report while disks are slow. A replica answers only once the
+	// block that it is writing is certified (rule C3).
+	maxPlaceGrace = 20 * time.Second
+)
 
 // Place returns a meter's position on the ledger: the proofs of its newest measurement and heartbeat, or of the
 // measurement with the given counter. The result's Told field is false if the caller is not registered or no
@@ -60,7 +65,8 @@ func (g *Gateway) Place(
 		place.Told = true
 		return place, nil
 	}
-	q := placeQuery{meterID: meterID, counter: counter, height: snapshot.Head().Height}
+	q := placeQuery{meterID: meterID, counter: counter, height: snapshot.Head().Height,
+		grace: min(g.diskAllowance(), maxPlaceGrace)}
 	if text, err := snapshot.HeadProof(); err == nil {
 		if q.head, err = tlog.ParseProof(text); err != nil {
 			return nil, err
@@ -74,8 +80,9 @@ func (g *Gateway) Place(
 // placeQuery is a query to replicas about a registered meter.
 type placeQuery struct {
 	meterID string
-	counter uint64 // counter of the requested measurement; 0 for the newest
-	height  uint64 // a replica below this certified height is behind and cannot answer
+	counter uint64        // counter of the requested measurement; 0 for the newest
+	height  uint64        // a replica below this certified height is behind and cannot answer
+	grace   time.Duration // further wait if no replica has answered within placeTimeout
 
 	head       *tlog.Proof // the gateway's newest block; nil if it has no proof
 	configured uint64      // index of the configuration in force
@@ -86,8 +93,10 @@ type placeQuery struct {
 func (q placeQuery) ask(
 	ctx context.Context, replicas []ledgerv1.LedgerServiceClient, log *slog.Logger,
 ) (proofs [][]byte, told bool) {
-	ctx, cancel := context.WithTimeout(ctx, placeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, placeTimeout+q.grace)
 	defer cancel()
+	others := time.AfterFunc(placeTimeout+q.grace, cancel) // the first answer shortens the wait for the others
+	defer others.Stop()
 	type answer struct {
 		proofs [][]byte
 		err    error
@@ -108,6 +117,9 @@ func (q placeQuery) ask(
 			log.DebugContext(ctx, "a replica did not report a meter's latest record", "meter", q.meterID,
 				"error", a.err)
 			continue
+		}
+		if !told {
+			others.Reset(placeTimeout)
 		}
 		told = true
 		for _, p := range a.proofs {

@@ -6,11 +6,13 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"google.golang.org/grpc"
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/system/sleep"
 )
 
 // standing is a replica that knows where one meter stands; any other call panics.
@@ -18,6 +20,7 @@ type standing struct {
 	ledgerv1.LedgerServiceClient
 	newest, height uint64
 	silent         bool
+	delay          time.Duration
 	failure        error
 }
 
@@ -26,6 +29,9 @@ func (s *standing) GetMeter(ctx context.Context, r *ledgerv1.GetMeterRequest,
 	if s.silent {
 		<-ctx.Done()
 		return nil, ctx.Err()
+	}
+	if err := sleep.For(ctx, s.delay); err != nil {
+		return nil, err
 	}
 	if r.GetMeterId() != "meter-1" {
 		return nil, reason.New(reason.NotFound, "no such meter")
@@ -60,6 +66,8 @@ func TestEveryReplicaIsAskedForAPlace(t *testing.T) {
 			[]byte{7}, true},
 		{"all are behind", []*standing{{newest: 5, height: 8}, {newest: 7, height: 8}}, 0, nil, false},
 		{"all are gone", []*standing{{silent: true}, {silent: true}}, 0, nil, false},
+		{"all have slow disks", []*standing{{newest: 5, height: 9, delay: slowBlock},
+			{newest: 7, height: 9, delay: slowBlock + time.Second}}, 0, []byte{5, 7}, true},
 		{"nothing was measured", []*standing{{height: 9}}, 0, nil, true},
 		{"a counter", []*standing{{newest: 5, height: 9}, {newest: 7, height: 9}}, 6, []byte{6}, true},
 		{"a counter that is not there", []*standing{{newest: 5, height: 9}}, 6, nil, true},
@@ -70,7 +78,7 @@ func TestEveryReplicaIsAskedForAPlace(t *testing.T) {
 				for _, r := range c.replicas {
 					replicas = append(replicas, r)
 				}
-				q := placeQuery{meterID: "meter-1", counter: c.counter, height: 9}
+				q := placeQuery{meterID: "meter-1", counter: c.counter, height: 9, grace: maxPlaceGrace}
 				proofs, told := q.ask(t.Context(), replicas, slog.New(slog.DiscardHandler))
 				got := slices.Concat(proofs...)
 				if slices.Sort(got); !slices.Equal(got, c.want) || told != c.told {

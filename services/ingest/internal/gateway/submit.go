@@ -42,7 +42,8 @@ const (
 	// new leader is found quickly.
 	firstBackoff = 50 * time.Millisecond
 	maxBackoff   = 250 * time.Millisecond
-	// roundTimeout limits the duration of a shared batch's round. The meter keeps the samples that get no answer.
+	// roundTimeout limits the duration of a shared batch's round, apart from its wait for slow disks. The meter keeps
+	// the samples that get no answer.
 	roundTimeout = 30 * time.Second
 	// catchUp limits the wait for the follower to reach the height at which a replica answered.
 	catchUp = time.Second
@@ -132,6 +133,7 @@ func (g *Gateway) process(f *flight) {
 		}
 		f.endorsed()
 	})
+	f.diskAllowance = g.diskAllowance()
 }
 
 // retry queues the samples of an inconclusive round for another, and answers those that have had enough rounds.
@@ -242,7 +244,7 @@ func (g *Gateway) round(b *batcher, snapshot *follower.Snapshot, p *panel, batch
 	began := time.Now()
 	sets, again, result, why := g.endorse(endorsing, p, batch)
 
-	submitting, cancel := context.WithTimeout(ctx, roundTimeout-min(time.Since(began), endorseTimeout))
+	submitting, cancel := g.withDiskTimeout(ctx, roundTimeout-min(time.Since(began), endorseTimeout))
 	defer cancel()
 	if result.overdue {
 		polled(result, again)

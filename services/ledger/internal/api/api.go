@@ -51,6 +51,8 @@ type Leadership interface {
 	LeaderChanges() (changes <-chan struct{}, stop func())
 	// Barrier waits until everything ordered before the call, on any node, is applied here.
 	Barrier(ctx context.Context) error
+	// LogTime returns how long the writes to the log that order one entry have recently taken together.
+	LogTime() time.Duration
 }
 
 // Config holds the dependencies of the servers.

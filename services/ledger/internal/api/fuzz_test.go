@@ -56,6 +56,8 @@ func (nobody) Leader() (string, bool) { return "", false }
 func (nobody) Accepts() bool          { return false }
 func (nobody) IsLeader() bool         { return false }
 
+func (nobody) LogTime() time.Duration { return 0 }
+
 func (nobody) LeaderChanges() (<-chan struct{}, func()) { return nil, func() {} }
 
 func (nobody) Barrier(context.Context) error { return ordering.ErrNotLeader }

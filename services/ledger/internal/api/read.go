@@ -45,6 +45,7 @@ func (s *Server) GetStatus(_ context.Context, request *ledgerv1.GetStatusRequest
 		Version: version.String(), Cosigners: cosigners, BadProposals: s.Machine.BadProposals(),
 		Visibility: readers.Message.GetVisibility(), SignsFrom: signsFrom,
 		StandsStill: s.StandsStill(), HistoryFrom: historyFrom, HistoryFetched: historyFetched,
+		DiskTimeMillis: uint32((s.Order.LogTime() + s.Machine.CommitTime()).Milliseconds()),
 	}, nil
 }
 

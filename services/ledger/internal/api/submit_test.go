@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -40,6 +41,8 @@ func (c *changing) Leader() (string, bool) {
 func (c *changing) LeaderChanges() (<-chan struct{}, func()) { return c.changed, func() {} }
 
 func (c *changing) Barrier(context.Context) error { return nil }
+
+func (c *changing) LogTime() time.Duration { return 0 }
 
 func (c *changing) becomes(leader string) {
 	c.mu.Lock()

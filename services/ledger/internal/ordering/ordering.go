@@ -68,6 +68,9 @@ type Orderer interface {
 	// Includes reports whether the engine relies on a node or sends it entries.
 	Includes(nodeID string) bool
 
+	// LogTime returns how long the writes to the log that order one entry have recently taken together.
+	LogTime() time.Duration
+
 	// Recheck closes the connections of replicas that are no longer registered. Call it after a certified change of
 	// registrations.
 	Recheck()

@@ -68,10 +68,12 @@ func (t Timing) grown(doublings int, decision time.Duration) Timing {
 	return t
 }
 
+// LogTime implements ordering.Orderer.
+func (e *Engine) LogTime() time.Duration { return writesPerDecision * e.order.log.writes.Longest() }
+
 // timeouts returns the timeouts that are in force.
 func (s *session) timeouts() Timing {
-	o := s.engine.order
-	decision := writesPerDecision*o.log.writes.Longest() + o.applies.Longest()
+	decision := s.engine.LogTime() + s.engine.order.applies.Longest()
 	return s.timing.grown(s.engine.backoff.load(), decision)
 }
 

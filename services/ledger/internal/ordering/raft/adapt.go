@@ -35,6 +35,9 @@ func (e *Engine) electionTime() time.Duration {
 	return min(max(flushesPerElection*flush, 2*e.transport.voteAnswers.Longest()), maxElection)
 }
 
+// LogTime implements ordering.Orderer. The leader appends an entry first, and then its followers do.
+func (e *Engine) LogTime() time.Duration { return 2 * e.guarded.appends.Longest() }
+
 // adapt keeps the timeouts current until the engine closes.
 func (e *Engine) adapt() {
 	ticker := time.NewTicker(time.Second)
