@@ -24,8 +24,8 @@ record "inbound packets to one replica are dropped" \
 say "one more replica stops"
 stop replica-institute
 soon prints 'nothing is certified' admin replica-authority /readyz
-prints 'No, because 2 of 4 replicas are signing' at authority status >said || fail "$(cat said)"
 soon prints '^lacre_ledger_stands_still 1' admin replica-operator /metrics
+prints 'No, because 2 of 4 replicas are signing' at authority status >said || fail "$(cat said)"
 soon prints 'nothing is certified' admin gateway-operator /readyz
 mark
 start replica-institute
