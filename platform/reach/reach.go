@@ -102,6 +102,15 @@ func (p *Path) at(step cause.Step, err error) {
 	p.now = &cause.Connection{Address: p.address, Proxy: p.proxy, Step: step, Err: err}
 }
 
+// resolved records that the host's name has an address, so a name server is not the cause of a later failure.
+func (p *Path) resolved() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.now != nil && p.now.Step == cause.Naming {
+		p.now = nil
+	}
+}
+
 // opened records that a connection has responded (1) or was closed (-1).
 func (p *Path) opened(change int) {
 	p.mu.Lock()
@@ -141,6 +150,8 @@ type named struct {
 func (n named) UpdateState(s resolver.State) error {
 	if len(s.Addresses) == 0 && len(s.Endpoints) == 0 {
 		n.path.at(cause.Naming, cause.ErrNoAddress)
+	} else {
+		n.path.resolved()
 	}
 	return n.ClientConn.UpdateState(s)
 }

@@ -310,3 +310,17 @@ func TestASilentNameServerIsNamed(t *testing.T) {
 	startNameServer(t, giveUp)
 	expect(ctx, t, "node.example:7401", identity.Pin(), cause.Naming, `no name server could resolve "node.example"`)
 }
+
+// Once the address is known, a call that ends before the first attempt to connect must not blame a name server.
+func TestAKnownAddressNeverBlamesANameServer(t *testing.T) {
+	address := listen(t, func(net.Conn) {})
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range 100 {
+		err := ask(ctx, t, address, identity.Pin())
+		var why *cause.Connection
+		if err == nil || errors.As(err, &why) && why.Step == cause.Naming {
+			t.Fatalf("a cancelled call to %s returned %v", address, err)
+		}
+	}
+}
