@@ -14,6 +14,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/meter/internal/outbox"
 	"github.com/lacre-metrology/lacre/meter/internal/tpmfile"
 	"github.com/lacre-metrology/lacre/platform/cause"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -180,11 +181,13 @@ func ReadRegistration(dir string) (*Registration, error) {
 	return r, nil
 }
 
-// Write writes RegistrationFile in a meter's directory.
+// Write writes RegistrationFile in a meter's directory. On a full disk, it uses space that the outbox has reserved.
 func (r *Registration) Write(dir string) error {
 	text, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
 		return err
 	}
-	return durable.WriteFile(filepath.Join(dir, RegistrationFile), append(text, '\n'), 0o600)
+	return outbox.WriteBeside(filepath.Join(dir, OutboxDir), func() error {
+		return durable.WriteFile(filepath.Join(dir, RegistrationFile), append(text, '\n'), 0o600)
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -166,6 +167,36 @@ func (f reservedFiles) Write(name string, parts ...[]byte) error {
 // Files returns the outbox's directory, for other small files that the meter must be able to write on a full disk.
 // They must change rarely, because each such write uses up a part of the reserve.
 func (o *Outbox) Files() Files { return reservedFiles{Files: o.files, reserve: o.reserve} }
+
+// WriteBeside calls write, which stores a small file outside the outbox in path. If the disk is full and no meter has
+// the outbox open, WriteBeside frees a spare file and calls write again. A meter that cannot start would never release
+// the samples that fill its disk.
+func WriteBeside(path string, write func() error) error {
+	err := write()
+	if portable.IsDiskFull(err) && freeSpare(path) {
+		err = write()
+	}
+	return MarkFull(err)
+}
+
+// freeSpare removes a spare file that no more urgent write needs, and reports whether it did.
+func freeSpare(path string) bool {
+	if _, err := os.Stat(path); err != nil {
+		return false // OpenDir would create it
+	}
+	dir, err := OpenDir(path)
+	if err != nil {
+		return false
+	}
+	defer dir.Close() //nolint:errcheck // it only releases the lock.
+
+	r := reserve{files: dir}
+	spares, err := r.list()
+	if err != nil || len(spares) <= int(forOther) {
+		return false
+	}
+	return dir.Remove(spares[0].Name) == nil
+}
 
 // MarkFull makes an error that reports a full disk match ErrFull. It returns any other error unchanged.
 func MarkFull(err error) error {
