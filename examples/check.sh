@@ -79,6 +79,17 @@ sends 0 "$src/meter/testdata/example.csv"
 sends 1 flat.csv
 sends 3 commas.csv
 
+# A damaged file in the outbox is named, and the remedy works.
+py_outbox=.lacre/dev/meters/py-meter/outbox-py
+for damaged in chain:3 00000000000000000001.json:5; do
+  file=$py_outbox/${damaged%:*}
+  printf '{"coun' >"$file"
+  sends "${damaged#*:}" "$src/meter/testdata/example.csv" 2>said.py
+  grep -q "^$file is damaged: move it" said.py
+  mv "$file" .
+  sends 0 "$src/meter/testdata/example.csv"
+done
+
 # Blank memory signs nothing, and an old copy continues after the meter's own signature. The relay needs no signing key.
 mkdir site
 cp .lacre/dev/meters/c-meter/{meter.json,tls.pem} site

@@ -103,9 +103,7 @@ def place(connection: Connection, meter_id: str) -> GetHeadResponse:
 def submit(connection: Connection, waiting: Path, trust: tlog.TrustBundle, said: Set[str],
            progress: Progress) -> Optional[float]:
     """Sends a sample once. Returns None if its receipt verifies, and otherwise the gateway's retry hint in seconds."""
-    sample = json.loads(waiting.read_text())
-    request = SubmitRequest(header=bytes.fromhex(sample["header"]), signature=bytes.fromhex(sample["signature"]),
-                            raw_vector=bytes.fromhex(sample["raw_vector"]))
+    request = SubmitRequest(**meter.read_stored(str(waiting), ["header", "signature", "raw_vector"]))
     answer = connection.call(lambda gateway: gateway.Submit(request, timeout=ANSWER_WITHIN))
     if answer.refusal.permanent:
         waiting.rename(waiting.with_suffix(".refused"))  # kept: a refusal proves nothing
@@ -194,7 +192,7 @@ def try_to_send(arguments: List[str], progress: Progress) -> Optional[str]:
     """Returns why the run failed, or None."""
     try:
         send(arguments, progress)
-    except Failure as err:
+    except (Failure, meter.Damaged) as err:
         return str(err)
     except grpc.RpcError as err:
         return "the gateway did not answer, and the next run sends what waits: %s%s" % (err.details(), proxy())

@@ -11,6 +11,7 @@ import json
 import os
 import re
 import sys
+from typing import Any, Dict, Sequence
 
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ed25519
@@ -36,15 +37,31 @@ def write_durably(path: str, content: bytes) -> None:
         os.close(folder)
 
 
+class Damaged(Exception):
+    """A file of the outbox cannot be read. The message names it, and gives the remedy."""
+
+
+def read_stored(path: str, hex_fields: Sequence[str], number_fields: Sequence[str] = ()) -> Dict[str, Any]:
+    """Returns the named fields of a file in the outbox, as bytes and integers."""
+    try:
+        with open(path, "rb") as file:
+            stored = json.load(file)
+        fields: Dict[str, Any] = {name: bytes.fromhex(stored[name]) for name in hex_fields}
+        fields.update({name: int(stored[name]) for name in number_fields})
+    except (ValueError, KeyError, TypeError) as err:
+        raise Damaged("%s is damaged: move it out of its folder and keep it. The next run continues after the newest "
+                      "sample in the outbox or on the ledger." % path) from err
+    return fields
+
+
 class Outbox:
     """The meter's durable state: its samples until each one's receipt has verified, and the chain's end."""
 
     def __init__(self, folder, first_counter):
         self.folder, self.state = folder, os.path.join(folder, "chain")
         if os.path.exists(self.state):
-            with open(self.state) as file:
-                saved = json.load(file)
-            self.counter, self.previous = saved["counter"], bytes.fromhex(saved["previous"])
+            saved = read_stored(self.state, ["previous"], ["counter"])
+            self.counter, self.previous = saved["counter"], saved["previous"]
         else:
             self.counter, self.previous = first_counter, b""
         self._count_newest()
@@ -54,8 +71,7 @@ class Outbox:
         names = sorted(name for name in os.listdir(self.folder) if re.fullmatch(r"\d{20}\.json", name))
         if not names or int(names[-1][:20]) < self.counter:
             return
-        with open(os.path.join(self.folder, names[-1])) as file:
-            header = bytes.fromhex(json.load(file)["header"])
+        header = read_stored(os.path.join(self.folder, names[-1]), ["header"])["header"]
         self._count(int(names[-1][:20]), crypto.digest("sample", crypto.pae(crypto.SAMPLE_HEADER, header)))
 
     def keep(self, counter, digest, sample):
