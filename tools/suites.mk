@@ -164,12 +164,13 @@ machines: packages ## follow docs/operate/deploy.md on four empty machines, then
 
 .PHONY: monitoring
 needs.monitoring := prometheus
-monitoring: ## check and test the alert rules, and parse the dashboard's queries
+monitoring: ## check and test the alert rules and the dashboard's queries
 	for rules in alerts monitor; do promtool check rules deploy/monitoring/$$rules.yaml; done
 	promtool test rules deploy/monitoring/alerts_test.yaml deploy/monitoring/monitor_test.yaml
 	for config in machine central; do promtool check config --syntax-only deploy/monitoring/$$config.yaml; done
-	rules=$$(mktemp) && trap 'rm -f "$$rules"' EXIT && \
-	go test -count=1 -run TestDashboard ./operate/serviceconfig -rules "$$rules" && promtool check rules "$$rules"
+	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && cp deploy/monitoring/dashboard_test.yaml "$$dir" && \
+	go test -count=1 -run TestDashboard ./operate/serviceconfig -rules "$$dir/panels.yaml" && \
+	promtool check rules "$$dir/panels.yaml" && promtool test rules "$$dir/dashboard_test.yaml"
 
 .PHONY: changes
 needs.changes := e2fsprogs iproute2 openssl
