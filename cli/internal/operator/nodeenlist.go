@@ -64,12 +64,26 @@ func enlist(ctx context.Context, a *base.App, dir string, root crypto.Signer, ad
 		}
 	}
 	for _, id := range replaced {
-		if n := ledgerNode(ctx, t, id); n.ID != "" && !n.InForce {
+		old := ledgerNode(ctx, t, id)
+		if old.ID == "" {
+			a.Say("warning: %s was not revoked, because no replica showed its registration; run \"lacre node revoke "+
+				"%[1]s\" unless it has ended", id)
+			continue
+		}
+		if !old.InForce {
 			continue
 		}
 		if cosigns(ctx, t, id) {
 			a.Say("replica %s is not revoked, because it still belongs to the quorum: remove it, then run "+
 				"\"lacre node revoke\"", id)
+			continue
+		}
+		agreed, err := agreesToRevoke(a, old)
+		if err != nil {
+			return err
+		}
+		if !agreed {
+			a.Say("%s is not revoked: run this command again when its meters know the new gateway", id)
 			continue
 		}
 		header, err := t.Desk(nil).Header(ctx, record.SubjectNode(id))
@@ -81,6 +95,18 @@ func enlist(ctx context.Context, a *base.App, dir string, root crypto.Signer, ad
 		}
 	}
 	return nil
+}
+
+// agreesToRevoke warns before a gateway is revoked, and asks the user if there is a terminal.
+func agreesToRevoke(a *base.App, old history.Node) (bool, error) {
+	if old.Role != history.RoleName(recordv1.Role_ROLE_GATEWAY) {
+		return true, nil
+	}
+	a.Say("warning: %s", foldersync.GatewayRevocationWarning(old.ID))
+	if !a.OnTerminal() {
+		return true, nil
+	}
+	return a.AskYes("Type yes to revoke " + old.ID + " now: ")
 }
 
 // ledgerNode returns a node of the certified ledger. It returns the zero value if there is none or no replica answers.

@@ -56,6 +56,9 @@ func (r *nodeRun) obstacleToRetiring(ctx context.Context, old founding.Node, suc
 		return ""
 	case !r.ledger.answers(ctx, old):
 		r.user.Say("%s does not answer, so it counts as stopped or lost", old.ID)
+		if old.Role == recordv1.Role_ROLE_GATEWAY {
+			r.user.Say("warning: %s", GatewayRevocationWarning(old.ID))
+		}
 		return ""
 	case old.Role == recordv1.Role_ROLE_ENDORSER && runsBeside:
 		return r.obstacleToTakingOver(ctx, old, founding.Node{ID: successor.ID, Address: successor.Address})
@@ -64,6 +67,13 @@ func (r *nodeRun) obstacleToRetiring(ctx context.Context, old founding.Node, suc
 			"(systemctl disable --now %s), and then \"lacre network sync\"", old.ID, unitOf(old.Role, old.ID))
 	}
 	return fmt.Sprintf("the stop of %s (systemctl disable --now %s)", old.ID, unitOf(old.Role, old.ID))
+}
+
+// GatewayRevocationWarning returns what an operator must know before a replaced gateway is revoked.
+func GatewayRevocationWarning(id string) string {
+	return "revoking gateway " + id + " is permanent. Unless it has run for a minute since its successor was " +
+		"registered, you must add the new key to every meter that knows no other gateway. If it can still run, do " +
+		"not revoke it yet (docs/operate/changes/replace-a-node.md)"
 }
 
 // obstacleToTakingOver returns what an endorser lacks to do the work of a running one, or "".
