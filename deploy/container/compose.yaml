@@ -108,6 +108,7 @@ services:
     profiles: [command]
     image: lacre:${LACRE_TAG:?}
     working_dir: /files
+    environment: {LACRE_INSTALLATION: compose} # the remedies of `lacre status` then name Compose's commands
     tmpfs: [/tmp]
     volumes:
       - {type: bind, source: "${LACRE_DIR:-/var/lib/lacre}", target: /var/lib/lacre}

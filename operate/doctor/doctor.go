@@ -46,6 +46,8 @@ type Item struct {
 	Level  Level  `json:"level"`
 	Found  string `json:"found"`
 	Remedy string `json:"remedy,omitempty"` // never empty for warn and fail
+	// Consequence reports that a cause in the answer or another item explains this one.
+	Consequence bool `json:"consequence,omitempty"`
 }
 
 // Verdict is the overall result of a report.
@@ -64,6 +66,10 @@ type Report struct {
 	// Answer reports whether the network can measure now, and what one more loss would stop.
 	Answer health.Answer `json:"answer"`
 	Items  []Item        `json:"items"`
+	// Notices ask for an action, but change neither verdict.
+	Notices []Item `json:"notices,omitempty"`
+	// Newest is the newest certified block; nil if the ledger could not be read.
+	Newest *Block `json:"newest_block,omitempty"`
 	// Ordering is the engine that orders the ledger; nil if the ledger could not be read.
 	Ordering *notation.Engine `json:"ordering,omitempty"`
 	// Replicas is the status of each replica, in ascending order of id.
@@ -72,6 +78,13 @@ type Report struct {
 	Approvals []endorsing.Approval `json:"approvals"`
 	// TrustFile is the trust bundle for verifying checkpoints. It is empty without a network directory.
 	TrustFile string `json:"-"`
+}
+
+// Block describes a certified block.
+type Block struct {
+	Height uint64    `json:"height"`
+	Size   uint64    `json:"size"` // number of records up to its end, including the blocks' headers
+	Time   time.Time `json:"time"`
 }
 
 // Options selects what to check.
@@ -85,6 +98,8 @@ type Options struct {
 	Cache string
 	// RecentEvidence limits the check of evidence to the newest records. Without it the check reads the whole ledger.
 	RecentEvidence bool
+	// Installation decides the commands in remedies.
+	Installation health.Installation
 }
 
 // networkNode is the Item.Node of checks that concern the whole network.
@@ -94,6 +109,8 @@ const networkNode = "network"
 type examination struct {
 	Options
 	items     []Item
+	notices   []Item
+	newest    *Block
 	reports   reports
 	standings []Replica
 	answer    health.Answer
@@ -122,11 +139,13 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		x.local(n)
 	}
 	x.network(ctx)
+	x.unfinishedSync()
 	return x.report(), nil
 }
 
 func (x *examination) report() *Report {
 	r := &Report{Verdict: Sound, Answer: x.answer, Items: x.items, Ordering: x.ordering,
+		Notices: x.notices, Newest: x.newest,
 		Replicas: x.standings, Approvals: append([]endorsing.Approval{}, x.approvals...), TrustFile: x.book.trustFile}
 	for _, i := range r.Items {
 		if i.Level == Fail {
@@ -144,6 +163,11 @@ func (x *examination) add(node, check string, level Level, remedy, found string,
 		remedy = ""
 	}
 	x.items = append(x.items, Item{Node: node, Check: check, Level: level, Found: fmt.Sprintf(found, args...),
+		Remedy: remedy})
+}
+
+func (x *examination) notify(node, check, remedy, found string, args ...any) {
+	x.notices = append(x.notices, Item{Node: node, Check: check, Level: Warn, Found: fmt.Sprintf(found, args...),
 		Remedy: remedy})
 }
 
@@ -172,6 +196,7 @@ func (r *Report) Text() string {
 			fmt.Fprintf(&b, "%8s Remedy: %s\n", "", i.Remedy)
 		}
 	}
+	b.WriteString(r.noticesText())
 	fmt.Fprintf(&b, "%s: %d ok, %s, %d failed, %d skipped\n", r.Verdict, count[OK],
 		plural.Count(count[Warn], "warning"), count[Fail], count[Skipped])
 	return b.String()

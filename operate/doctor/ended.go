@@ -75,7 +75,10 @@ func (x *examination) withoutEnded(ctx context.Context, contacts []*contact, sna
 func (x *examination) configurations(ctx context.Context, contacts []*contact,
 	snapshot *follower.Snapshot) []governance.Configuration {
 	config := snapshot.Config()
-	newest := []governance.Configuration{{Message: config.Previous}, {Message: config.Message, Index: config.Index}}
+	newest := []governance.Configuration{
+		{Message: config.Previous},
+		{Message: config.Message, Digest: config.Digest, Index: config.Index},
+	}
 	if config.Message.GetHeader().GetSequence() <= uint64(len(newest)) {
 		return newest
 	}

@@ -84,6 +84,8 @@ func (x *examination) read(ctx context.Context, c *contact) (*follower.Snapshot,
 
 // describe adds items that show how the state was verified and what the configuration contains.
 func (x *examination) describe(snapshot *follower.Snapshot, from *contact) {
+	head := snapshot.Head()
+	x.newest = &Block{Height: head.Height, Size: head.Size, Time: time.Unix(0, head.BlockTimeUnixNano).UTC()}
 	how := "verified from the genesis block"
 	if snapshot.OnDemand() {
 		how = "verified from the genesis configuration by a proof of the register"

@@ -154,8 +154,7 @@ func (x *examination) localLock(n *node, store string) {
 	case err != nil:
 		x.add(n.ID, "lock", Skipped, "", "%s: %v", path, err)
 	default:
-		x.add(n.ID, "lock", Warn, "read its log, then systemctl start "+
-			"lacre-ledger@"+n.ID+"; without systemd, lacre-ledger -config "+n.Path+" as the user that owns its data",
+		x.add(n.ID, "lock", Warn, "read its log, then "+x.startRemedy(n.Role, n.ID),
 			"%s is not in use: the replica is not running", store)
 	}
 }

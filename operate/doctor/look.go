@@ -12,6 +12,7 @@ import (
 
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/system/portable"
 	"github.com/lacre-metrology/lacre/internal/system/sockets"
 	"github.com/lacre-metrology/lacre/platform/cause"
 	"github.com/lacre-metrology/lacre/platform/follower"
@@ -143,6 +144,8 @@ func (x *examination) port(c *contact, snapshot *follower.Snapshot) {
 	why := failure.Cause()
 	if c.obstacle != nil {
 		why.Remedy = c.obstacle.Remedy
+	} else if errors.Is(d.dial, portable.ErrConnectionRefused) {
+		why.Remedy = x.startRemedy(c.Role, c.ID) + ", or correct the address"
 	}
 	level := Fail
 	if x.answered == 0 && (d.handshake == nil || errors.Is(d.handshake, context.DeadlineExceeded)) {

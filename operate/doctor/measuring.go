@@ -93,7 +93,7 @@ func (c *contact) holds(algorithm string) bool {
 // reports.
 func (x *examination) measuring(ctx context.Context, contacts, replicas []*contact, snapshot *follower.Snapshot) {
 	n := health.Network{Quorum: x.reports.quorum, Leaderless: x.answered > 0, Electing: x.reports.electing(),
-		Diverged: x.reports.standsStill(), Obstacles: make(map[string]health.Obstacle)}
+		Diverged: x.reports.standsStill(), Obstacles: make(map[string]health.Obstacle), Installation: x.Installation}
 	for id, o := range x.obstacles {
 		n.Obstacles[id] = o.Obstacle
 	}
@@ -103,6 +103,7 @@ func (x *examination) measuring(ctx context.Context, contacts, replicas []*conta
 	for _, c := range replicas {
 		n.Leaderless = n.Leaderless && c.status.GetLeader() == ""
 	}
+	recovery := x.lastRecovery()
 	heldBack := make(map[string]uint64)
 	for _, c := range contacts {
 		if c.Role != recordv1.Role_ROLE_GATEWAY {
@@ -111,7 +112,8 @@ func (x *examination) measuring(ctx context.Context, contacts, replicas []*conta
 		heldBack[c.ID] = max(heldBack[c.ID], c.delivery.GetHeldBack())
 		answers := c.hasPinnedKey() && c.probed.handshake == nil && (c.obstacle == nil || c.obstacle.certain)
 		g := health.Gateway{ID: c.ID, Answers: answers, Short: c.short,
-			CutOff: c.cutOff, Active: c.delivery.GetActive(), Stuck: c.delivery.GetStuck()}
+			CutOff: c.cutOff, Active: c.delivery.GetActive(), Stuck: c.delivery.GetStuck(),
+			FollowsRecovery: c.head.follows(x.history, recovery)}
 		// A gateway on this machine is queried at two addresses.
 		at := slices.IndexFunc(n.Gateways, func(other health.Gateway) bool { return other.ID == g.ID })
 		if at < 0 {
@@ -120,13 +122,15 @@ func (x *examination) measuring(ctx context.Context, contacts, replicas []*conta
 			n.Gateways[at] = g
 		}
 	}
+	// A machine that knows no gateway could never confirm a recovery, so there a later configuration settles it.
+	n.Recovered = recovery > 0 && (len(n.Gateways) > 0 || recovery == snapshot.Config().Index)
 	for _, g := range n.Gateways {
-		if found, remedy := g.StuckMeters(); found != "" {
+		if found, remedy := x.Installation.StuckMeters(g); found != "" {
 			x.add(g.ID, "delivery", Warn, remedy, "%s", found)
 		}
 		if meters := heldBack[g.ID]; meters > 0 {
-			x.add(g.ID, "shares", Warn, "its log names the meters (journalctl -u lacre-ingest@"+g.ID+"); "+
-				"docs/operate/incidents.md#a-meter-is-held-back",
+			x.add(g.ID, "shares", Warn, "its log names the meters ("+
+				x.Installation.Log(recordv1.Role_ROLE_GATEWAY, g.ID)+"); docs/operate/incidents.md#a-meter-is-held-back",
 				"%s holds back %d of its meters for sending too much, or samples that are costly or dated in the "+
 					"future", g.ID, meters)
 		}
@@ -200,8 +204,8 @@ func setEndorserStandings(a *endorsing.Approval, contacts []*contact) {
 func (r *Report) told(i Item) bool {
 	part := map[string]string{"cosigner": "certification", "cosigners": "certification", "modules": "endorsement",
 		"algorithms": "approval"}[i.Check]
-	if i.Check == "ready" && i.Remedy == seeAnswer {
-		return len(r.Answer.Causes) > 0
+	if i.Consequence {
+		return true
 	}
 	part = cmp.Or(part, i.Check)
 	return slices.ContainsFunc(r.Answer.Causes, func(c health.Cause) bool { return c.Part == part })

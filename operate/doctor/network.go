@@ -110,6 +110,7 @@ func (x *examination) network(ctx context.Context) {
 	}
 	x.measuring(ctx, contacts, replicas, snapshot)
 	x.companions(ctx, replicas, snapshot)
+	x.findConsequences(contacts)
 }
 
 // contacts returns the nodes in the address book and in the configurations, one for each address.

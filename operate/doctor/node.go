@@ -51,6 +51,7 @@ type node struct {
 	adminErr          error                 // why that port does not answer
 	why               []string              // its reasons for not being ready, from that port
 	holdsLock         bool                  // a process has the replica's store open
+	recovered         bool                  // the replica has applied a recovery that is not certified yet
 	obstacle          *obstacle             // found in its files or at its admin port; may be nil
 	keys              map[string]crypto.Signer
 	networkID         string // according to its files; "" if unknown
@@ -181,9 +182,11 @@ func (n *node) decode(text []byte) error {
 }
 
 // tlsKeyPath returns the file of the node's TLS key, or "" if the configuration names none.
-func (n *node) tlsKeyPath() string {
+func (n *node) tlsKeyPath() string { return n.keyPath(tlsKey) }
+
+func (n *node) keyPath(use string) string {
 	for _, f := range n.keyFiles {
-		if f.use == tlsKey {
+		if f.use == use {
 			return f.path
 		}
 	}

@@ -4,6 +4,7 @@ package doctor
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/hex"
 	"fmt"
 	"slices"
@@ -18,7 +19,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/health"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
@@ -71,15 +71,12 @@ func (x *examination) findObstacles(contacts []*contact, snapshot *follower.Snap
 
 // obstacleOf returns the most fundamental obstacle that is known, or nil.
 func (x *examination) obstacleOf(c *contact, snapshot *follower.Snapshot) *obstacle {
-	local := new(node)
-	if at := slices.IndexFunc(x.nodes, func(n *node) bool { return n.ID == c.ID }); at >= 0 {
-		local = x.nodes[at]
-	}
+	local := cmp.Or(x.localNode(c.ID), new(node))
 	if local.obstacle != nil {
 		return local.obstacle
 	}
 	if c.probed.dial != nil {
-		return closedPortObstacle(c, local)
+		return x.closedPortObstacle(c, local)
 	}
 	if o := x.keyObstacle(c, local, snapshot); o != nil {
 		return o
@@ -92,12 +89,12 @@ func (x *examination) obstacleOf(c *contact, snapshot *follower.Snapshot) *obsta
 }
 
 // closedPortObstacle returns an obstacle if a node runs on this machine, although its port cannot be reached.
-func closedPortObstacle(c *contact, local *node) *obstacle {
+func (x *examination) closedPortObstacle(c *contact, local *node) *obstacle {
 	if !local.runs && !local.holdsLock {
 		return nil
 	}
 	return newObstacle("runs, but does not answer at "+c.Address,
-		readLog(c)+", and check that this address leads to server.listen in "+local.Path)
+		x.readLog(c)+", and check that this address leads to server.listen in "+local.Path)
 }
 
 // keyObstacle returns an obstacle if the port presents a key other than the pinned or the registered one.
@@ -140,18 +137,18 @@ func (x *examination) serviceObstacle(c *contact, local *node) *obstacle {
 	switch {
 	case c.head.isDropped(x.history):
 		o = certainObstacle("follows blocks that a recovery has dropped",
-			readLog(c)+"; if it runs release 0.5.0 or earlier, upgrade it")
+			x.readLog(c)+"; if it runs release 0.5.0 or earlier, upgrade it")
 		o.check = "consistency"
 		o.level = Fail
 		return o
 	case notReady && len(local.why) > 0:
-		o = certainObstacle("is not ready ("+strings.Join(local.why, "; ")+")", readLog(c))
+		o = certainObstacle("is not ready ("+strings.Join(local.why, "; ")+")", x.readLog(c))
 	case notReady:
-		o = certainObstacle("is not ready", readLog(c)+", which shows what it is waiting for")
+		o = certainObstacle("is not ready", x.readLog(c)+", which shows what it is waiting for")
 	case status.Code(c.callErr) == codes.DeadlineExceeded:
-		return newObstacle("runs, but does not answer in time", readLog(c)+", or raise --timeout")
+		return newObstacle("runs, but does not answer in time", x.readLog(c)+", or raise --timeout")
 	case c.callErr != nil:
-		o = newObstacle(fmt.Sprintf("runs, but refuses requests (%v)", c.callErr), readLog(c))
+		o = newObstacle(fmt.Sprintf("runs, but refuses requests (%v)", c.callErr), x.readLog(c))
 	default:
 		return nil
 	}
@@ -188,8 +185,25 @@ func (h gatewayHead) isDropped(history []governance.Configuration) bool {
 	})
 }
 
-func readLog(c *contact) string {
-	return "read its log (journalctl -u " + founding.Program(c.Role) + "@" + c.ID + ")"
+// lastRecovery returns the log index of the newest recovery among the known configurations, or 0 if there is none.
+func (x *examination) lastRecovery() uint64 {
+	for _, c := range slices.Backward(x.history) {
+		if c.Message.GetRecovery() != nil {
+			return c.Index
+		}
+	}
+	return 0
+}
+
+// follows reports whether the block names one of the configurations from a log index on.
+func (h gatewayHead) follows(history []governance.Configuration, from uint64) bool {
+	return slices.ContainsFunc(history, func(c governance.Configuration) bool {
+		return c.Index >= from && bytes.Equal(c.Digest.Bytes(), h.config)
+	})
+}
+
+func (x *examination) readLog(c *contact) string {
+	return "read its log (" + x.Installation.Log(c.Role, c.ID) + ")"
 }
 
 // remedyFor returns the remedy of a node's obstacle, or usual if the node has none.

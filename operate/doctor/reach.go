@@ -72,9 +72,10 @@ func (x *examination) weigh(ctx context.Context, n health.Network, contacts []*c
 		a.Verdict = health.Unknown
 	}
 	slices.Sort(unseen)
+	unseen = slices.Compact(unseen)
 	if len(unseen) > 0 {
-		a.Causes = append(a.Causes, health.Cause{Part: "reach", Needed: []string{},
-			Found: "this machine cannot reach " + strings.Join(slices.Compact(unseen), ", ") + ", which may be working",
+		a.Causes = append(a.Causes, health.Cause{Part: "reach", Needed: []string{}, Nodes: unseen,
+			Found: "this machine cannot reach " + strings.Join(unseen, ", ") + ", which may be working",
 			Remedy: "run this command on another machine too; `lacre network learn` lists nodes whose address is unknown, " +
 				"and `lacre network sync` adds them"})
 	}

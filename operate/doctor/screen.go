@@ -169,7 +169,8 @@ func (r *Report) Watched() Verdict {
 // own lists the checks of the operator's nodes that Details shows even when they pass.
 var own = []string{"disk", "certificate", "ready", "stamps", "backup"}
 
-// Details formats the endorsers of each approval and the passed checks of the operator's own nodes.
+// Details formats the endorsers of each approval, the passed checks of the operator's own nodes, and the findings that
+// Screen omits because it shows their cause.
 func (r *Report) Details() string {
 	var b strings.Builder
 	b.WriteString("\n")
@@ -184,6 +185,29 @@ func (r *Report) Details() string {
 		if i.Level == OK && slices.Contains(own, i.Check) {
 			fmt.Fprintf(&b, "%-22s %-11s %s\n", i.Node, i.Check, i.Found)
 		}
+	}
+	for _, i := range r.Items {
+		if i.Level != OK && r.told(i) {
+			b.WriteString(i.text())
+		}
+	}
+	return b.String()
+}
+
+// text formats a finding with its remedy.
+func (i Item) text() string {
+	text := fmt.Sprintf("%-5s %-20s %-12s %s\n", i.Level, i.Node, i.Check, strings.ReplaceAll(i.Found, "\n", "; "))
+	if i.Remedy != "" {
+		text += "      Remedy: " + i.Remedy + "\n"
+	}
+	return text
+}
+
+func (r *Report) noticesText() string {
+	var b strings.Builder
+	for _, notice := range r.Notices {
+		notice.Level = "note"
+		b.WriteString(notice.text())
 	}
 	return b.String()
 }
@@ -260,9 +284,9 @@ func (r *Report) Screen(now time.Time) string {
 		fmt.Fprintf(&b, "\n%s\n", plural.Count(len(others), word))
 	}
 	for _, i := range others {
-		fmt.Fprintf(&b, "%-5s %-20s %-12s %s\n      Remedy: %s\n", i.Level, i.Node, i.Check, strings.ReplaceAll(i.Found,
-			"\n", "; "), i.Remedy)
+		b.WriteString(i.text())
 	}
+	b.WriteString(r.noticesText())
 	return b.String()
 }
 

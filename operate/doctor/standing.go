@@ -149,9 +149,14 @@ func (x *examination) registration(n *node, snapshot *follower.Snapshot) {
 	}
 	compare(tlsKey, n.spki(), hex.EncodeToString(entry.GetTlsSpki()))
 	compare(signingKey, n.tagged(signingKey, signature.Ed25519ZIP215), hex.EncodeToString(entry.GetKey()))
+	n.recovered = n.appliedRecovery(snapshot.Config())
 	if replica := snapshot.Config().Replica(n.ID); n.Role == recordv1.Role_ROLE_REPLICA && replica == nil {
 		wrong = true
 		x.outside(n, snapshot, entry.GetRegistrationIndex())
+	} else if n.recovered {
+		wrong = true
+		x.add(n.ID, "recovery", Fail, "finish the recovery: "+recoveryGuide,
+			"it has the keys of a recovery that is not certified yet")
 	} else if n.Role == recordv1.Role_ROLE_REPLICA {
 		compare(cosignerKey, n.tagged(cosignerKey, signature.Ed25519), hex.EncodeToString(replica.GetCosignerKey()))
 		compare(logKey, n.tagged(logKey, signature.Ed25519), hex.EncodeToString(replica.GetLogKey()))

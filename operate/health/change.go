@@ -41,7 +41,7 @@ func Leaving(before, next *recordv1.NetworkConfig, silent []string, ledger Ledge
 		if a.Losses >= today || a.Losses > 1 {
 			continue
 		}
-		c, _ := endorsementOf(&a, nil)
+		c, _ := endorsementOf(&a, new(Network))
 		if c.Part == "approval" {
 			continue // the approval is not in force, regardless of this change
 		}

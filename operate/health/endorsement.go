@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/state"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/platform/endorsing"
 )
 
@@ -17,7 +18,7 @@ type Ledger = endorsing.Ledger
 // endorsementOf returns the cause that stops measuring with a module, or that would stop it after the loss of one more
 // node. It returns nil if there is no such cause. The second result is false if the answer depends on endorsers that
 // were not queried.
-func endorsementOf(a *Approval, o obstacles) (_ *Cause, known bool) {
+func endorsementOf(a *Approval, n *Network) (_ *Cause, known bool) {
 	c := &Cause{Stops: true, Part: "approval", Needed: []string{}}
 	if a.Standing != state.InForce {
 		c.Found = fmt.Sprintf("the approval of %s is %s%s", a.Module, a.Standing, needs(a))
@@ -28,8 +29,8 @@ func endorsementOf(a *Approval, o obstacles) (_ *Cause, known bool) {
 		return nil, known || a.Losses > 0
 	}
 	c.Part = "endorsement"
-	c.Found = strings.Join(append([]string{count(a)}, missingEndorsers(a, o)...), "; ")
-	c.Remedy = bringBack(a, o)
+	c.Found = strings.Join(append([]string{count(a)}, missingEndorsers(a, n.Obstacles)...), "; ")
+	c.Remedy, c.Nodes = bringBack(a, n)
 	if a.Losses == 0 {
 		c.Found += needs(a)
 		return c, true
@@ -89,19 +90,33 @@ func missingEndorsers(a *Approval, o obstacles) []string {
 	return missing
 }
 
-// bringBack returns the remedy for restoring or replacing a missing endorser.
-func bringBack(a *Approval, o obstacles) string {
+// bringBack returns the remedy for restoring or replacing a missing endorser, and the endorsers that it covers.
+func bringBack(a *Approval, n *Network) (remedy string, covered []string) {
 	for _, e := range a.Endorsers {
-		if _, ok := o[e.ID]; ok {
-			return o.advise([]string{e.ID}, "")
+		if _, ok := n.Obstacles[e.ID]; ok {
+			return obstacles(n.Obstacles).advise([]string{e.ID}, ""), []string{e.ID}
 		}
 		switch e.Standing {
 		case endorsing.Silent:
-			return "start " + e.ID + " (systemctl start lacre-compute@" + e.ID + "), or repair its network connection"
+			silent := silentEndorsers(a, n.Obstacles)
+			return "start " + and(silent) + " (" + n.Installation.Start(recordv1.Role_ROLE_ENDORSER, e.ID) +
+				"), or repair its network connection", silent
 		case endorsing.Lacks:
-			return "run lacre module install FILE.wasm on the machine with the gateway's key to send the module to " + e.ID
+			return "run lacre module install FILE.wasm on the machine with the gateway's key to send the module to " +
+				e.ID, []string{e.ID}
 		}
 	}
 	return "add an endorser (docs/operate/change.md#add-a-node), or renew the approval with a policy that names " +
-		"more organisations (docs/operate/approvals.md)"
+		"more organisations (docs/operate/approvals.md)", nil
+}
+
+// silentEndorsers returns the endorsers that do not answer, and may simply have been stopped.
+func silentEndorsers(a *Approval, o obstacles) []string {
+	var silent []string
+	for _, e := range a.Endorsers {
+		if e.Standing == endorsing.Silent {
+			silent = append(silent, e.ID)
+		}
+	}
+	return o.unexplained(silent)
 }

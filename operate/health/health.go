@@ -12,6 +12,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
 // NothingApproved is the cause reported for a newly founded network.
@@ -41,6 +43,9 @@ type Network struct {
 	Gateways  []Gateway
 	// Obstacles explains, by node id, why nodes do not work. A silent node without an entry may have been stopped.
 	Obstacles map[string]Obstacle
+	// Recovered reports that the answer needs a gateway that follows a recovery.
+	Recovered    bool
+	Installation Installation
 }
 
 // Replica is a replica of the configuration.
@@ -68,15 +73,21 @@ type Gateway struct {
 	// Active counts the meters that recently had samples to deliver. Stuck counts the active meters that deliver
 	// nothing.
 	Active, Stuck uint64
+	// FollowsRecovery reports that the gateway's newest block is from after the last recovery.
+	FollowsRecovery bool
 }
 
 // Cause is a problem that stops measuring, or that would stop it after the loss of one more node.
 type Cause struct {
 	Stops  bool     `json:"stops"`  // measuring has stopped; if false, one more loss stops it
-	Part   string   `json:"part"`   // certification, endorsement, gateways, delivery or approval
+	Part   string   `json:"part"`   // certification, endorsement, gateways, delivery, approval, reach or recovery
 	Needed []string `json:"needed"` // nodes that must not fail
 	Found  string   `json:"found"`
 	Remedy string   `json:"remedy"`
+	// Nodes are the nodes that do not work, and that Remedy covers.
+	Nodes []string `json:"nodes,omitempty"`
+	// Consequence reports that another cause explains this one, and has the same remedy.
+	Consequence bool `json:"consequence,omitempty"`
 }
 
 // Answer reports whether the network can measure.
@@ -94,9 +105,12 @@ func Judge(n Network) Answer {
 		return a
 	}
 	stopped, unsure := a.certification(&n)
-	working, unknown := a.endorsement(n.Approvals, n.Obstacles)
-	stopped = a.gateways(n.Gateways, n.Obstacles, stopped || unsure) || stopped || working == 0 && !unknown
-	a.delivery(n.Gateways)
+	working, unknown := a.endorsement(&n)
+	stopped = a.gateways(&n, stopped || unsure) || stopped || working == 0 && !unknown
+	a.delivery(&n)
+	if !stopped && a.awaitsGateway(&n) {
+		unknown = true
+	}
 	slices.SortStableFunc(a.Causes, func(x, y Cause) int {
 		switch {
 		case x.Stops == y.Stops:
@@ -149,13 +163,13 @@ func (a *Answer) certification(n *Network) (stopped, unknown bool) {
 		missing = append(missing, known.describe([]string{r.ID})...)
 	}
 	uncounted := slices.Concat(silent, other, quiet, unconfirmed)
-	repair := known.advise(uncounted, start(known.unexplained(silent), known.unexplained(other)))
+	repair := known.advise(uncounted, n.Installation.repair(known.unexplained(silent), known.unexplained(other)))
 	count := fmt.Sprintf("%d of %d replicas are signing; the quorum is %d", len(signing), len(n.Replicas), n.Quorum)
 	a.Rests = append(a.Rests, count)
 	found := strings.Join(append([]string{count}, missing...), "; ")
 	say := func(stops bool, found, remedy string) {
 		a.Causes = append(a.Causes, Cause{Stops: stops, Part: "certification", Needed: []string{},
-			Found: found, Remedy: remedy})
+			Found: found, Remedy: remedy, Nodes: uncounted})
 	}
 	possible := len(signing) + len(unconfirmed)
 	switch {
@@ -203,13 +217,14 @@ func (a *Answer) certification(n *Network) (stopped, unknown bool) {
 	return false, false
 }
 
-func start(silent, other []string) string {
+// repair returns the remedy for replicas that are silent, and for others that answer but do not sign.
+func (i Installation) repair(silent, other []string) string {
 	switch {
 	case len(silent) > 0:
-		return "start " + and(silent) + " (systemctl start lacre-ledger@" + silent[0] + "), or repair its network " +
-			"connection"
+		return "start " + and(silent) + " (" + i.Start(recordv1.Role_ROLE_REPLICA, silent[0]) + "), or repair " +
+			"its network connection"
 	case len(other) > 0:
-		return "read the log of " + and(other) + " (journalctl -u lacre-ledger@" + other[0] + ")"
+		return "read the log of " + and(other) + " (" + i.Log(recordv1.Role_ROLE_REPLICA, other[0]) + ")"
 	}
 	return ""
 }
@@ -232,15 +247,15 @@ func (r Replica) String() string {
 }
 
 // endorsement assesses every approval. The first result is the number of approvals that can be used for measuring.
-func (a *Answer) endorsement(approvals []Approval, o obstacles) (working int, unknown bool) {
-	if len(approvals) == 0 {
+func (a *Answer) endorsement(n *Network) (working int, unknown bool) {
+	if len(n.Approvals) == 0 {
 		a.Causes = append(a.Causes, Cause{Stops: true, Part: "approval", Needed: []string{}, Found: NothingApproved,
 			Remedy: "lacre approval draft, then lacre statement sign and submit (docs/tutorials/notified-body.md)"})
 		return 0, false
 	}
-	for i := range approvals {
-		p := &approvals[i]
-		cause, known := endorsementOf(p, o)
+	for i := range n.Approvals {
+		p := &n.Approvals[i]
+		cause, known := endorsementOf(p, n)
 		unknown = unknown || !known
 		if known && (cause == nil || !cause.Stops) {
 			working++
@@ -256,7 +271,9 @@ func (a *Answer) endorsement(approvals []Approval, o obstacles) (working int, un
 // gateways assesses whether meters can send. Losing one gateway stops nothing, because meters keep their samples and
 // any gateway accepts them. uncertified is true if the state of the replicas already explains why a gateway sees no
 // blocks being certified.
-func (a *Answer) gateways(all []Gateway, known obstacles, uncertified bool) (stopped bool) {
+func (a *Answer) gateways(n *Network, uncertified bool) (stopped bool) {
+	all := n.Gateways
+	known := obstacles(n.Obstacles)
 	var silent, unusable, short, cutOff []string
 	for _, g := range all {
 		switch _, obstructed := known[g.ID]; {
@@ -289,47 +306,65 @@ func (a *Answer) gateways(all []Gateway, known obstacles, uncertified bool) (sto
 				"(docs/operate/incidents.md#a-gateway-is-cut-off)"})
 	}
 	if len(silent) > 0 && len(silent) == len(all) {
-		a.Causes = append(a.Causes, noGateway(silent, known))
+		a.Causes = append(a.Causes, noGateway(silent, n))
 	}
 	return len(all) > 0 && len(silent)+len(unusable)+len(short)+len(cutOff) == len(all)
 }
 
 // noGateway returns the cause for a network whose gateways are all silent.
-func noGateway(silent []string, known obstacles) Cause {
+func noGateway(silent []string, n *Network) Cause {
+	known := obstacles(n.Obstacles)
 	facts := known.describe(silent)
 	startOthers := ""
 	if stopped := known.unexplained(silent); len(stopped) > 0 {
 		facts = slices.Insert(facts, 0, "no gateway answers")
-		startOthers = "start " + and(stopped) + " (systemctl start lacre-ingest@" + stopped[0] + ")"
+		startOthers = "start " + and(stopped) + " (" + n.Installation.Start(recordv1.Role_ROLE_GATEWAY, stopped[0]) + ")"
 	}
-	return Cause{Stops: true, Part: "gateways", Needed: []string{},
+	return Cause{Stops: true, Part: "gateways", Needed: []string{}, Nodes: silent,
 		Found:  strings.Join(facts, "; ") + "; meters keep their samples",
 		Remedy: known.advise(silent, startOthers)}
+}
+
+// awaitsGateway adds a cause, and returns true, if no gateway has shown that it follows a recovery. Until then, meters
+// cannot learn of the recovery, however well the replicas work.
+func (a *Answer) awaitsGateway(n *Network) bool {
+	follows := func(g Gateway) bool { return g.Answers && g.FollowsRecovery }
+	if !n.Recovered || slices.ContainsFunc(n.Gateways, follows) {
+		return false
+	}
+	a.Causes = append(a.Causes, Cause{Part: "recovery", Needed: []string{},
+		Found: "no gateway is known to follow the recovered ledger",
+		Remedy: "try again in a minute, on a machine that reaches a gateway; if nothing changes, read the gateway's " +
+			"log (docs/operate/incidents.md#after-blocks-were-dropped)"})
+	return true
 }
 
 // delivery adds a cause for each gateway at which at least half of the active meters are stuck, unless
 // another cause explains that. In a large fleet some meter is always stuck, so a few do not indicate a
 // network problem.
-func (a *Answer) delivery(all []Gateway) {
+func (a *Answer) delivery(n *Network) {
 	if slices.ContainsFunc(a.Causes, func(c Cause) bool { return c.Stops }) {
 		return
 	}
-	for _, g := range all {
-		if found, remedy := g.StuckMeters(); found != "" && g.Stuck >= g.Active-g.Active/2 {
+	for _, g := range n.Gateways {
+		if found, remedy := n.Installation.StuckMeters(g); found != "" && g.Stuck >= g.Active-g.Active/2 {
 			a.Causes = append(a.Causes, Cause{Stops: true, Part: "delivery", Needed: []string{}, Found: found,
 				Remedy: remedy})
 		}
 	}
 }
 
-// StuckMeters describes the gateway's stuck meters. Both results are empty if it has none.
-func (g Gateway) StuckMeters() (found, remedy string) {
+// StuckMeters is like [Installation.StuckMeters] with systemd.
+func (g Gateway) StuckMeters() (found, remedy string) { return Installation{}.StuckMeters(g) }
+
+// StuckMeters describes a gateway's stuck meters. Both results are empty if it has none.
+func (i Installation) StuckMeters(g Gateway) (found, remedy string) {
 	if g.Stuck == 0 {
 		return "", ""
 	}
 	return fmt.Sprintf("%s gets nothing new from %d of its %d connected meters that have samples to send",
 			g.ID, g.Stuck, g.Active),
-		"its log names the meters (journalctl -u lacre-ingest@" + g.ID + "); " +
+		"its log names the meters (" + i.Log(recordv1.Role_ROLE_GATEWAY, g.ID) + "); " +
 			"docs/operate/incidents.md#a-meter-delivers-nothing"
 }
 
@@ -356,22 +391,36 @@ func (a Answer) String() string {
 		fmt.Fprintf(&b, "No, because %s\n", first)
 	default:
 		why := "too few nodes could be asked"
-		if len(a.Causes) > 0 && a.Causes[0].Part == "certification" && len(a.Causes[0].Needed) == 0 {
+		if slices.ContainsFunc(a.Causes, func(c Cause) bool { return c.Part == "certification" && len(c.Needed) == 0 }) {
 			why = "it is not confirmed that a quorum of replicas makes progress"
+		} else if slices.ContainsFunc(a.Causes, func(c Cause) bool { return c.Part == "recovery" }) {
+			why = "it is not confirmed that a recovery is complete"
 		}
 		fmt.Fprintf(&b, "Unknown: %s\n", why)
 	}
 	for i, c := range a.Causes {
 		switch {
+		case c.Consequence:
+			continue
 		case i == 0 && c.Stops: // already printed above
 		case c.Stops:
 			fmt.Fprintf(&b, "  And %s\n", c.Found)
 		default:
 			fmt.Fprintf(&b, "  Now %s\n", c.Found)
 		}
+		for _, consequence := range a.ConsequencesOf(c) {
+			fmt.Fprintf(&b, "  So %s\n", consequence.Found)
+		}
 		fmt.Fprintf(&b, "  Do: %s\n", c.Remedy)
 	}
 	return b.String()
+}
+
+// ConsequencesOf returns the causes that follow from c.
+func (a Answer) ConsequencesOf(c Cause) []Cause {
+	return slices.DeleteFunc(slices.Clone(a.Causes), func(other Cause) bool {
+		return !other.Consequence || other.Remedy != c.Remedy
+	})
 }
 
 func and(ids []string) string { return list(ids, "and") }

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"cmp"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/operate/doctor"
+	"github.com/lacre-metrology/lacre/operate/health"
 )
 
 // examine is the command line of `doctor`.
@@ -85,6 +87,7 @@ func (e *examine) options(c *cobra.Command) (doctor.Options, error) {
 		}
 		o.Dir = n.Dir
 	}
+	o.Installation = installationOf(o.Dir)
 	for _, file := range e.configs {
 		path, err := filepath.Abs(file)
 		if err != nil {
@@ -93,6 +96,14 @@ func (e *examine) options(c *cobra.Command) (doctor.Options, error) {
 		o.Configs = append(o.Configs, path)
 	}
 	return o, nil
+}
+
+// installationOf returns how the nodes of a network's directory are run. dir may be empty.
+func installationOf(dir string) health.Installation {
+	if _, err := os.Stat(filepath.Join(dir, health.DevProcessesDir)); dir != "" && err == nil {
+		return health.Installation{DevDir: base.ShortPath(dir)}
+	}
+	return health.Installation{Compose: os.Getenv("LACRE_INSTALLATION") == "compose"}
 }
 
 func runDoctor(c *cobra.Command, a *base.App, e *examine) error {

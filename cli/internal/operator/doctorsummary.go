@@ -69,8 +69,15 @@ func summariseStatus(r *doctor.Report, now time.Time) base.Summary {
 			s.Add("Meters", strings.Replace(count, ",", " (including any that are suspended),", 1))
 		}
 	}
-	addFindings(&s, r)
+	addFindings(&s, withoutConsequences(r))
 	return s
+}
+
+// withoutConsequences returns a copy of a report that lacks the items that other findings explain.
+func withoutConsequences(r *doctor.Report) *doctor.Report {
+	short := *r
+	short.Items = slices.DeleteFunc(slices.Clone(r.Items), func(item doctor.Item) bool { return item.Consequence })
+	return &short
 }
 
 // basisOf returns the facts that support the answer. The first counts the signing replicas. A silent replica is among
@@ -99,7 +106,7 @@ func measuringStopped(r *doctor.Report) bool {
 }
 
 func toneOfNetwork(r *doctor.Report) screen.Tone {
-	allPassed := r.Verdict == doctor.Sound && len(itemsAt(r, doctor.OK)) == len(r.Items)
+	allPassed := r.Verdict == doctor.Sound && len(itemsAt(r, doctor.OK)) == len(r.Items) && len(r.Notices) == 0
 	switch {
 	case measuringStopped(r) || r.Verdict == doctor.Unsound:
 		return screen.Bad
@@ -150,7 +157,13 @@ func replicaState(r doctor.Replica) string {
 func addFindings(s *base.Summary, r *doctor.Report) {
 	s.Add("Trust", base.ShortPath(r.TrustFile))
 	for _, cause := range r.Answer.Causes {
+		if cause.Consequence {
+			continue
+		}
 		text := cause.Found
+		for _, consequence := range r.Answer.ConsequencesOf(cause) {
+			text += ". As a result, " + consequence.Found
+		}
 		if len(cause.Needed) > 0 && !cause.Stops {
 			text += "; the loss of " + strings.Join(cause.Needed, " or ") + " would stop measuring"
 		}
@@ -166,6 +179,7 @@ func addFindings(s *base.Summary, r *doctor.Report) {
 	}
 	s.Problems = append(s.Problems, describeAll(doctor.Fail)...)
 	s.Warnings = append(s.Warnings, describeAll(doctor.Warn)...)
+	s.Warnings = append(s.Warnings, describeItems(r.Notices)...)
 	if r.Verdict != doctor.Undecided {
 		s.Warnings = append(s.Warnings, describeAll(doctor.Skipped)...)
 		return

@@ -108,6 +108,7 @@ func runNetworkSync(ctx context.Context, a *base.App, s *syncFlags) error {
 	if err != nil {
 		return err
 	}
+	rememberAwaited(a, s.target.Dir, s.folderPath, s.recovery.lost, run.Awaited())
 	return reportAwaited(a, run.Awaited())
 }
 

@@ -52,8 +52,9 @@ organisation. If DIR has only the organisation's member file and keys, give
 
 --enlist registers the nodes without a folder, creates a replica's data
 directory ("lacre ledger join"), and revokes the nodes of --replaces, except a
-replica that is still in the quorum. If no approval service answers, a replica
-in DIR submits the registrations.
+replica that is still in the quorum. Before it revokes a gateway, it asks at a
+terminal, and otherwise warns. If no approval service answers, a replica in DIR
+submits the registrations.
 
 If the command is interrupted or fails, run it again. It keeps the nodes that it
 has made, and does what is left.
@@ -184,6 +185,7 @@ func (order *nodeNew) runWithFolder(ctx context.Context, a *base.App, dir string
 	})
 	if err == nil {
 		a.Say("continue with \"lacre network sync %s --folder %s\"", dir, order.folder)
+		rememberAwaited(a, dir, order.folder, nil, run.Awaited())
 		err = reportAwaited(a, run.Awaited())
 	}
 	if !a.JSON {

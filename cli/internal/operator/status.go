@@ -49,7 +49,12 @@ or feeder that does not follow the ledger, are listed with remedies.
 the nodes configured on this machine. --json always includes everything. The
 command changes nothing.
 
-With --watch the screen is refreshed until you interrupt it.
+Each cause is shown once, with its consequences and the next step. --details and
+--json also list the checks that failed because of it. A note, such as one on an
+unfinished "lacre network sync", changes no exit code.
+
+With --watch the screen is refreshed until you interrupt it. It also shows the
+age of the newest block, and the records certified per second.
 
 Exit code: 0 no problems; 1 problems; 2 no replica answered. --fail-on selects
 what causes exit code 1: "problem" is anything that needs attention; "loss"
@@ -68,8 +73,12 @@ that it has stopped for some or all meters. Both exit with 2 if that is unknown.
 			if !slices.Contains([]string{failOnProblem, failOnLoss, failOnStop}, failOn) {
 				return base.Usage("--fail-on is %q, want problem, loss or stop", failOn)
 			}
+			var watched *pace
+			if watch {
+				watched = new(pace)
+			}
 			for {
-				verdict, err := showStatus(c, a, &e, watch, failOn)
+				verdict, err := showStatus(c, a, &e, watched, failOn)
 				if err != nil || !watch {
 					return errors.Join(err, verdict)
 				}
@@ -110,8 +119,9 @@ func exitOfStatus(r *doctor.Report, failOn string) int {
 	return base.ExitOK
 }
 
-// showStatus prints one screen of status. The first result is the exit code for that status.
-func showStatus(c *cobra.Command, a *base.App, e *examine, watch bool, failOn string) (verdict, err error) {
+// showStatus prints one screen of status. The first result is the exit code for that status. watched is nil without
+// --watch.
+func showStatus(c *cobra.Command, a *base.App, e *examine, watched *pace, failOn string) (verdict, err error) {
 	o, err := e.options(c)
 	if err != nil {
 		return nil, err
@@ -121,7 +131,7 @@ func showStatus(c *cobra.Command, a *base.App, e *examine, watch bool, failOn st
 	if err != nil {
 		return nil, base.Usage("%w", err)
 	}
-	if watch && !a.JSON {
+	if watched != nil && !a.JSON {
 		if _, err := a.Out.Write([]byte(screen.Of(a.Out).Clear())); err != nil {
 			return nil, err
 		}
@@ -134,12 +144,22 @@ func showStatus(c *cobra.Command, a *base.App, e *examine, watch bool, failOn st
 		Approvals []endorsing.Approval `json:"approvals"`
 		Problems  []doctor.Item        `json:"problems"`
 		Items     []doctor.Item        `json:"items"`
-	}{report.Answer, report.Verdict, report.Ordering, report.Replicas, report.Approvals, report.Problems(), report.Items}
-	text := report.Screen(time.Now())
+		Notices   []doctor.Item        `json:"notices,omitempty"`
+		Newest    *doctor.Block        `json:"newest_block,omitempty"`
+	}{report.Answer, report.Verdict, report.Ordering, report.Replicas, report.Approvals, report.Problems(), report.Items,
+		report.Notices, report.Newest}
+	now := time.Now()
+	text := report.Screen(now)
+	summary := summariseStatus(report, now)
+	if watched != nil && report.Newest != nil {
+		progress := watched.describe(*report.Newest, now)
+		text += "\n" + progress + "\n"
+		summary.Add("Ledger", progress)
+	}
 	if a.Details {
 		text += report.Details()
 	}
-	if err := a.Answer(v, text, summariseStatus(report, time.Now())); err != nil {
+	if err := a.Answer(v, text, summary); err != nil {
 		return nil, err
 	}
 	return base.Exit(exitOfStatus(report, failOn)), nil

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc"
 
@@ -21,6 +22,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/network/foldersync"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/review/dropfolder"
+	"github.com/lacre-metrology/lacre/internal/settings/lastsync"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/netdir"
@@ -41,6 +43,21 @@ func newSyncDesk(a *base.App, target *base.Target, folderPath string, keys base.
 		Keys:    flagKeys{a, keys},
 		User:    a,
 		Display: printedDisplay{a, target},
+	}
+}
+
+// rememberAwaited records what a run awaits, for "lacre status". It writes nothing to a directory without nodes, such
+// as the medium with a root key.
+func rememberAwaited(a *base.App, dir, folderPath string, lost, awaited []string) {
+	if _, err := os.Stat(founding.NodeDir(dir, "")); err != nil {
+		return
+	}
+	folder, err := filepath.Abs(folderPath)
+	if err == nil {
+		err = lastsync.Record(dir, lastsync.Unfinished{At: time.Now(), Folder: folder, Lost: lost, Awaited: awaited})
+	}
+	if err != nil {
+		a.Say("warning: \"lacre status\" will not know the outcome of this command: %v", err)
 	}
 }
 

@@ -34,6 +34,9 @@ import (
 // NextKeyFile returns the path of the key that replaces the one at path in a recovery.
 func NextKeyFile(path string) string { return strings.TrimSuffix(path, ".pem") + ".next.pem" }
 
+// ReplacedKeyFile returns the path at which the last recovery has kept the key that it replaced at path.
+func ReplacedKeyFile(path string) string { return path + asideSuffix }
+
 // asideSuffix marks the files that a recovery replaced. They are evidence and are never removed.
 const asideSuffix = ".before-recovery"
 

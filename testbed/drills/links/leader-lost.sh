@@ -15,6 +15,8 @@ measures north
 seconds=$(elapsed)
 soon prints "replica-$lost does not answer" at "$witness" status
 record "the leader's host is lost" "\`status\`: replica-$lost does not answer" "$seconds"
+soon prints 'this machine reaches none of the' at "$lost" status
+[ "$(grep -cE '^  Do: |Remedy: ' said)" -eq 1 ] || fail "want one remedy on the host that is cut off: $(cat said)"
 
 say "it returns"
 mend all "$lost"

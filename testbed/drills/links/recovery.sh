@@ -79,7 +79,16 @@ stop south
 say "root keys recover the ledger"
 runbook 1
 if [ "$answer" != yes ]; then survivors=(operator institute); fi # the drafter is first
-for n in 2 3; do runbook "$n"; done
+runbook 2
+say "only one survivor has applied the recovery"
+start "replica-${survivors[1]}"
+soon prints "recovery is unfinished: replica-${survivors[1]} has applied it" at "${survivors[1]}" status
+soon prints "Do: have replica-${survivors[0]} apply the recovery" at "${survivors[1]}" status
+if grep -E 'start replica-(authority|university)' said; then fail "status advises starting a lost replica"; fi
+soon prints "recovery is unfinished: replica-${survivors[0]} has published its lock" at "${survivors[0]}" status
+if grep -E 'start replica-(authority|university)' said; then fail "status advises starting a lost replica"; fi
+stop "replica-${survivors[1]}"
+runbook 3
 mark
 measures north
 seconds=$(elapsed)

@@ -24,6 +24,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/internal/system/supervisor"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
+	"github.com/lacre-metrology/lacre/operate/health"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
@@ -38,7 +39,7 @@ const (
 )
 
 // Dir returns the directory with the logs of a network's processes.
-func Dir(n *devnet.Network) string { return filepath.Join(n.Dir, "processes") }
+func Dir(n *devnet.Network) string { return filepath.Join(n.Dir, health.DevProcessesDir) }
 
 // Node describes the process of a node that was killed or started.
 type Node struct {
