@@ -341,13 +341,14 @@ func (a *Answer) awaitsGateway(n *Network) bool {
 
 // delivery adds a cause for each gateway at which at least half of the active meters are stuck, unless
 // another cause explains that. In a large fleet some meter is always stuck, so a few do not indicate a
-// network problem.
+// network problem, and a single one never does.
 func (a *Answer) delivery(n *Network) {
 	if slices.ContainsFunc(a.Causes, func(c Cause) bool { return c.Stops }) {
 		return
 	}
 	for _, g := range n.Gateways {
-		if found, remedy := n.Installation.StuckMeters(g); found != "" && g.Stuck >= g.Active-g.Active/2 {
+		if g.Stuck > 1 && g.Stuck >= g.Active-g.Active/2 {
+			found, remedy := n.Installation.StuckMeters(g)
 			a.Causes = append(a.Causes, Cause{Stops: true, Part: "delivery", Needed: []string{}, Found: found,
 				Remedy: remedy})
 		}

@@ -62,6 +62,8 @@ func TestJudge(t *testing.T) {
 			Gateways: []Gateway{here[0], {ID: "other", Answers: true, FollowsRecovery: true}}}, Yes, nil},
 		"one is silent under Compose": {Network{Replicas: replicas(silent), Approvals: []Approval{all},
 			Installation: Installation{Compose: true}}, Fragile, []string{"replica-s (docker compose up -d replica)"}},
+		"the only active meter is refused": {Network{Replicas: replicas(), Approvals: []Approval{all},
+			Gateways: []Gateway{{ID: "g", Answers: true, Active: 1, Stuck: 1}}}, Yes, nil},
 		"one keeps quiet": {Network{Replicas: replicas(quiet), Approvals: []Approval{all}}, Fragile,
 			[]string{"Yes, but the loss of replica-a, replica-b or replica-c would stop it\n  Now 3 of 4 replicas are signing; the quorum is 3",
 				"replica-q does not sign below block 26, and the newest block is 9", "Do: do not restart any other replica before block 26 is certified"}},

@@ -18,6 +18,7 @@ start gateway-operator
 start_meter idle --every 1h
 soon has_receipt_after idle 0
 soon prints 'gateway-operator gets nothing new from 1 of its 2 connected meters' at authority status
+grep -q 'Yes: 4 of 4' said || fail "a single meter changes the answer: $(cat said)"
 soon prints '^lacre_ingest_stuck_meters 1$' admin gateway-operator /metrics
 soon grep -q 'are not delivering samples.*"first":"north"' gateway-operator.log
 
@@ -28,6 +29,6 @@ mark
 start_meter north
 measures north
 record "a connected meter delivers nothing (timed from the repair)" \
-  '`status`: "Not with every meter"; `lacre_ingest_stuck_meters`; the log of the gateway'
+  '`status`: a warning; `lacre_ingest_stuck_meters`; the log of the gateway'
 soon prints '^lacre_ingest_stuck_meters 0$' admin gateway-operator /metrics
 soon prints 'Yes: 4 of 4' at authority status
