@@ -50,3 +50,5 @@ admin:
   listen: 127.0.0.1:7463
   # true allows a non-loopback address; callers are not authenticated, so protect it with a firewall
   public: false
+# digests of recoveries that the network's organisations did not sign; the mirror holds no records for them
+forged_recoveries: []

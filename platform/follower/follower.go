@@ -41,6 +41,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -147,6 +148,8 @@ type Follower struct {
 
 	setting sync.Mutex // serialises SetReplicas and Close; guards gone
 	gone    []*contact // replicas removed from the configuration; their connections close soon
+
+	parted atomic.Pointer[governance.History] // see Parted
 }
 
 // unknown is the index value that means "no replica".

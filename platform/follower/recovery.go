@@ -128,6 +128,7 @@ func (f *Follower) compareHistory(ctx context.Context, from *contact, client led
 
 	// Root keys that the known configuration replaced could have signed this recovery, so only the operator can decide.
 	f.opinions[from] = false
+	f.parted.Store(history)
 	if f.problem.Load() == nil || f.keeper.path == "" {
 		return errLacksConfiguration
 	}
@@ -135,6 +136,15 @@ func (f *Follower) compareHistory(ctx context.Context, from *contact, client led
 		return errors.Join(errLacksConfiguration, err)
 	}
 	return f.adopt(ctx, client, history, known)
+}
+
+// Parted returns the history of a recovered ledger that lacks the follower's newest configuration, if a replica has
+// proven one and the follower withholds its state. Otherwise it returns nil. Replaced root keys may have signed it.
+func (f *Follower) Parted() *governance.History {
+	if f.problem.Load() == nil {
+		return nil
+	}
+	return f.parted.Load()
 }
 
 func isRecovery(c governance.Configuration) bool { return c.Message.GetRecovery() != nil }

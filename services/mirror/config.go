@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/internal/text/nearest"
 	"github.com/lacre-metrology/lacre/platform/admin"
@@ -30,6 +31,8 @@ type Config struct {
 	Keep     time.Duration   `yaml:"keep" unlimited:"0 to keep measurements permanently" doc:"how long to keep a measurement after it was recorded, such as 400d; 0 keeps it permanently"`
 	Codes    bool            `yaml:"notice_codes" doc:"whether to store notice codes; a code gives access to a measurement's raw signals"`
 	Admin    admin.Config    `yaml:"admin" doc:"metrics, profiles, health and version over HTTP, for the operator"`
+
+	ForgedRecoveries []string `yaml:"forged_recoveries" doc:"digests of recoveries that the network's organisations did not sign; the mirror holds no records for them"`
 }
 
 // Database names exactly one database.
@@ -59,6 +62,11 @@ func (c *Config) Validate() error {
 		if _, err := path.Match(pattern, ""); err != nil || pattern == "" {
 			failures = append(failures, fmt.Errorf("meters[%d]: %q is not an id or a pattern such as sp-*", i,
 				pattern))
+		}
+	}
+	for i, recovery := range c.ForgedRecoveries {
+		if _, err := digest.ParseTyped(recovery); err != nil {
+			failures = append(failures, fmt.Errorf("forged_recoveries[%d]: %w; copy it from mirror.held_by", i, err))
 		}
 	}
 	if c.Keep < 0 {

@@ -6,8 +6,9 @@ import (
 )
 
 func TestValidate(t *testing.T) {
-	err := (&Config{From: "yesterday", Meters: []string{"sp-*", "sp-["}, Keep: -1}).Validate()
-	for _, key := range []string{"trust:", "from:", "meters[1]:", "keep:"} {
+	err := (&Config{From: "yesterday", Meters: []string{"sp-*", "sp-["}, Keep: -1,
+		ForgedRecoveries: []string{"abc"}}).Validate()
+	for _, key := range []string{"trust:", "from:", "meters[1]:", "keep:", "forged_recoveries[0]:"} {
 		if err == nil || !strings.Contains(err.Error(), key) {
 			t.Errorf("%s is not reported: %v", key, err)
 		}

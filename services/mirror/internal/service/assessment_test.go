@@ -318,7 +318,7 @@ func TestAMeterHasItsCorrectedSite(t *testing.T) {
 		db.Do("UPDATE meters SET site = 'km 14', lane = 2")
 		db.Do("ALTER TABLE mirror DROP COLUMN upgraded_from")
 		db.Do("ALTER TABLE reassessed DROP COLUMN voided_by")
-		db.Do("UPDATE mirror SET schema_version = 2")
+		w.labelAs(2)
 		w.pass(20, 80, "a")
 		w.start().sync()
 		db.Want(site, "km 41|1")

@@ -89,14 +89,14 @@ func TestAnUpgradeAppliesStoredEquivocations(t *testing.T) {
 		w := newWorld(t, db, statetest.Options{})
 		w.cloned(func() {})
 		w.start().sync().stop()
-		// Version 3 had the same tables. It raised no objection, and lacked the events of blocks that it skipped.
+		// Version 3 raised no objection, and lacked the events of blocks that it skipped.
 		db.Do("DELETE FROM objections WHERE reason = 'meterEquivocated'")
 		db.Do("DELETE FROM changes WHERE kind = 'statement'")
 		db.Do("DELETE FROM security_events WHERE subject = 'meter/rolling'")
-		db.Do("UPDATE mirror SET schema_version = 3")
 		db.Do(recipes(t)["setup"])
 		db.Do(recipes(t)["poll"])
 		db.Want("SELECT count(*) FROM tickets WHERE withdrawn_by IS NULL", "8")
+		w.labelAs(3)
 
 		w.register("km 9", "other") // the mirror reads it only after it has assessed the measurements again
 		w.start().sync()

@@ -8,7 +8,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/store"
@@ -36,8 +35,8 @@ type batch struct {
 	reveals       []store.Entry
 	equivocations []store.Entry
 
-	// recovery, if not nil, has dropped blocks of the database. The batch then has nothing else.
-	recovery *governance.Configuration
+	// loss, if not nil, is what a recovery has dropped of the database. The batch then has nothing else.
+	loss *store.Loss
 }
 
 // mirror opens the database and writes to it, and starts over whenever the database fails. Each attempt reads its
@@ -92,6 +91,7 @@ func (s *Service) session(ctx context.Context) error {
 	}
 	s.log.InfoContext(ctx, "the database is open", "blocks", db.Blocks,
 		"complete_from", notation.Moment(db.CompleteUnixNano))
+	s.reportHold(ctx, db)
 	s.position.Store(new(db.Position))
 	s.database.problem.Store(nil)
 	if db.Reassessing {
@@ -101,8 +101,7 @@ func (s *Service) session(ctx context.Context) error {
 	batches := make(chan batch)
 	r := &reader{Service: s, next: db.Blocks, root: db.Root, batches: batches, patience: s.patience,
 		earliest: db.EarliestUnixNano()}
-	r.opened.blocks = db.Blocks
-	if r.opened.configurations, err = db.Configurations(ctx); err != nil {
+	if r.opened, err = contentsOf(ctx, db); err != nil {
 		return err
 	}
 	if db.Reassessing {
@@ -111,22 +110,26 @@ func (s *Service) session(ctx context.Context) error {
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return r.run(ctx) })
-	group.Go(func() error { return s.write(ctx, db, batches) })
+	group.Go(func() error { return s.write(ctx, db, batches, &r.findings) })
 	return group.Wait()
 }
 
-// write commits batches, and deletes old rows between them.
-func (s *Service) write(ctx context.Context, db *store.Store, batches <-chan batch) error {
+// write commits batches, and maintains the hold and deletes old rows between them.
+func (s *Service) write(ctx context.Context, db *store.Store, batches <-chan batch, found *findings) error {
 	drop, tune := time.NewTimer(0), time.NewTicker(tuneEvery)
 	defer drop.Stop()
 	defer tune.Stop()
+	review := time.NewTicker(reviewEvery)
+	defer review.Stop()
+	remind := time.NewTicker(remindEvery)
+	defer remind.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case b := <-batches:
-			if b.recovery != nil {
-				return db.Abandon(ctx, *b.recovery)
+			if b.loss != nil {
+				return db.Abandon(ctx, *b.loss)
 			}
 			if b.reassessAt != 0 {
 				if err := db.Reassess(ctx, b.reveals, b.equivocations, b.reassessAt); err != nil {
@@ -146,6 +149,12 @@ func (s *Service) write(ctx context.Context, db *store.Store, batches <-chan bat
 			}
 			s.stored.Add(uint64(stored))
 			s.position.Store(new(db.Position))
+		case <-review.C:
+			if err := s.reviewHold(ctx, db, found); err != nil {
+				return err
+			}
+		case <-remind.C:
+			s.reportHold(ctx, db)
 		case <-tune.C:
 			if err := db.Tune(ctx); err != nil {
 				return err

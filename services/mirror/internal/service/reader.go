@@ -40,8 +40,9 @@ var errSlow = errors.New("the replica did not deliver the next blocks in time")
 // reader turns the follower's certified heads into batches of proven blocks. It switches replicas only on failure.
 type reader struct {
 	*Service
-	batches chan<- batch
-	opened  opened
+	batches  chan<- batch
+	opened   contents // when the session opened the database
+	findings findings
 
 	next     uint64                    // height of the next block to send to the writer
 	root     string                    // root of the ledger's tree before that block
@@ -403,5 +404,7 @@ func (r *reader) resume(ctx context.Context, l *blocks.Ledger) error {
 			"ledger has root %s: there are two histories; keep the database as evidence", r.next-1, r.root, got)}
 	}
 	r.at = at
+	r.findings.continues.Store(true)
+	r.findings.refused.Store(nil)
 	return nil
 }

@@ -263,7 +263,7 @@ func TestReference(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, table := range db.Rows(`SELECT name FROM sqlite_schema WHERE type IN ('table', 'view')
-		AND name NOT IN ('measurement_rows', 'speed_measurements') AND name NOT LIKE 'sqlite%'`) {
+		AND name NOT IN ('measurement_rows', 'held_changes', 'speed_measurements') AND name NOT LIKE 'sqlite%'`) {
 		_, section, _ := strings.Cut(string(page), "\n## `"+table+"`\n")
 		section, _, _ = strings.Cut(section, "\n## ")
 		var listed []string

@@ -3,13 +3,10 @@ package service
 import (
 	"errors"
 	"fmt"
-	"os"
 	"testing"
 
-	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	"github.com/lacre-metrology/lacre/internal/testing/testtier"
-	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/lifecycle"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/dbtest"
 )
@@ -75,15 +72,13 @@ func TestC8_ReplacedRootKeysDoNotRollAMirrorBack(t *testing.T) {
 	w.Become(t, forked)
 	m := w.start()
 	m.says("lacre trust replace")
-	w.db.Want("SELECT outcome FROM measurements", "unchallenged")
+	m.says(isHeld)
+	w.db.Want("SELECT outcome FROM measurements", "held")
+	w.db.Want("SELECT reason FROM objections")
 
 	// The operator confirms that the recovery is genuine.
-	listed, err := follower.Configurations(t.Context(), m.follower.Replicas()[0])
-	w.must(err)
-	history, err := governance.VerifyFrom(listed, m.follower.NetworkID())
-	w.must(err)
 	m.stop()
-	w.must(os.WriteFile(w.config.Trust, history.Trust.Bytes(), 0o600))
+	w.trustLedger()
 	w.start().refuses("a recovery dropped the records from")
 	w.db.Want("SELECT outcome FROM measurements", "contested")
 }

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
@@ -53,6 +54,7 @@ type Service struct {
 	log      *slog.Logger
 	options  store.Options
 	keep     time.Duration
+	forged   []string // digests of the recoveries that cause no hold, in hexadecimal
 	trust    *trust.Bundle
 	follower *follower.Follower
 	network  *view.Followed
@@ -62,6 +64,7 @@ type Service struct {
 	position         atomic.Pointer[store.Position] // nil until the database was opened
 	following        atomic.Bool                    // the follower has caught up once
 	polled           atomic.Bool                    // all replicas were asked once, which can reveal replaced keys
+	held             atomic.Pointer[error]          // describes the database's hold; nil if it has none
 	database, ledger health
 	stored, dropped  atomic.Uint64 // measurements
 }
@@ -87,6 +90,13 @@ func New(c mirror.Config, log *slog.Logger) (_ *Service, err error) {
 		if s.options.FromUnixNano, err = notation.ParseMoment(c.From); err != nil {
 			return nil, fmt.Errorf("from: %w", err)
 		}
+	}
+	for _, text := range c.ForgedRecoveries {
+		recovery, err := digest.ParseTyped(text)
+		if err != nil {
+			return nil, fmt.Errorf("forged_recoveries: %w", err)
+		}
+		s.forged = append(s.forged, recovery.String())
 	}
 	if s.trust, err = trustfile.Read(c.Trust); err != nil {
 		return nil, err
@@ -155,7 +165,10 @@ const readyBehind = time.Minute
 
 // why returns the reasons why the mirror is not ready.
 func (s *Service) why() (reasons []string) {
-	reasons = s.follower.Problems()
+	if p := s.held.Load(); p != nil {
+		reasons = append(reasons, (*p).Error())
+	}
+	reasons = append(reasons, s.follower.Problems()...)
 	if p := s.database.problem.Load(); p != nil {
 		reasons = append(reasons, "database: "+(*p).Error())
 	}
@@ -190,7 +203,7 @@ func (s *Service) checkRecent() error {
 
 // waiting reports whether the mirror works, and is not ready only because it catches up, migrates or is a standby.
 func (s *Service) waiting() bool {
-	if len(s.follower.Problems()) > 0 || s.ledger.problem.Load() != nil {
+	if len(s.follower.Problems()) > 0 || s.ledger.problem.Load() != nil || s.held.Load() != nil {
 		return false
 	}
 	if p := s.database.problem.Load(); p != nil {

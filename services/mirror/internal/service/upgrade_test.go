@@ -138,7 +138,7 @@ func TestUpgradeFromVersion2(t *testing.T) {
 		failing.says("assess the measurements again")
 		failing.stop()
 		db.Do("ALTER TABLE hidden RENAME TO changes")
-		db.Want("SELECT schema_version, reassessing FROM mirror", "4|1")
+		db.Want("SELECT schema_version, reassessing FROM mirror", "5|1")
 		db.Want(values, "83.000|NULL", "83.000|NULL", "83.000|statusFlags")
 
 		w.pass(60, 50, "plain")
@@ -245,6 +245,14 @@ func (w *world) restore(name string) {
 	dump, err := os.ReadFile("testdata/" + name + "." + w.kind() + ".sql")
 	w.must(err)
 	w.db.Do(string(dump))
+}
+
+// labelAs gives the database an earlier schema version, and removes what version 5 adds.
+func (w *world) labelAs(version int) {
+	w.db.Do("DROP TABLE held_changes")
+	w.db.Do("ALTER TABLE mirror DROP COLUMN held_by")
+	w.db.Do("ALTER TABLE mirror RENAME COLUMN held_from TO unused") // a view depends on it
+	w.db.Do("UPDATE mirror SET schema_version = $1", version)
 }
 
 // wantAsFresh compares the database with a new mirror of the same ledger.

@@ -7,25 +7,49 @@ import (
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 )
 
 // droppedReason is the reason of the objection to the measurements that a recovery dropped.
 const droppedReason = "droppedByRecovery"
 
-// Configurations returns the digests of the stored network configurations in hexadecimal, oldest first.
-func (s *Store) Configurations(ctx context.Context) ([]string, error) {
-	return s.texts(ctx, "SELECT digest FROM statements WHERE subject = $1 AND payload_type = $2 ORDER BY record",
-		record.SubjectNetwork, record.TypeNetworkConfig)
+// Configurations returns the stored network configurations, oldest first. Their envelopes have no signatures.
+func (s *Store) Configurations(ctx context.Context) ([]governance.Configuration, error) {
+	stated, err := s.life(ctx, "payload_type", record.TypeNetworkConfig)
+	if err != nil {
+		return nil, err
+	}
+	var list []governance.Configuration
+	for _, st := range stated {
+		message := new(recordv1.NetworkConfig)
+		if err := record.Decode(st.Envelope.Payload, record.MaxBytes, message); err != nil {
+			return nil, refused("the configuration in record %d: %w", st.Index, err)
+		}
+		list = append(list, governance.Configuration{Message: message, Envelope: st.Envelope,
+			Digest: st.Envelope.Digest(), Index: st.Index})
+	}
+	return list, nil
+}
+
+// A Loss is the end of the database that a recovery has dropped.
+type Loss struct {
+	From     uint64 // the first dropped record
+	Recovery governance.Configuration
 }
 
 // Abandon contests every measurement that a recovery dropped, and announces that in the change feed. The recovered
 // ledger reuses their record numbers, so the database cannot continue: after a success, Abandon and every later Open
 // return a *RefusedError.
-func (s *Store) Abandon(ctx context.Context, recovery governance.Configuration) error {
+func (s *Store) Abandon(ctx context.Context, loss Loss) error {
 	const why = "a recovery dropped this record from the ledger"
-	dropped := receipt.Span{From: int64(recovery.Index), Until: always.Until}
+	recovery := loss.Recovery
+	dropped := receipt.Span{From: int64(loss.From), Until: always.Until}
 	err := s.transact(ctx, func() error {
+		if err := s.release(ctx); err != nil {
+			return err
+		}
+
 		// The recovery's own record number is taken, and consumers may have passed it.
 		var cursor int64
 		err := s.conn.QueryRowContext(ctx, `SELECT max(n) + 1 FROM (SELECT max(cursor) AS n FROM changes

@@ -28,6 +28,7 @@ func (s *Store) Drop(ctx context.Context, beforeUnixNano int64) (dropped int, er
 			"DELETE FROM evidence WHERE record BETWEEN $1 AND $2",
 			"DELETE FROM notice_codes WHERE record BETWEEN $1 AND $2",
 			"DELETE FROM changes WHERE cursor BETWEEN $1 AND $2 AND kind = 'measurement'",
+			"DELETE FROM held_changes WHERE cursor BETWEEN $1 AND $2 AND kind = 'measurement'",
 		} {
 			if err := s.exec(ctx, query, s.droppedThrough, through.Int64); err != nil {
 				return err

@@ -4,6 +4,7 @@
 //   - Only the store that holds the lock writes. Each transaction also checks that the database is still at the
 //     expected position. Rows are therefore committed in record order, which is also the order of the change feed.
 //   - A block's rows, their entries in the change feed and the mirror's position are committed together.
+//   - The change feed has no held record, so a consumer's cursor does not advance into a hold.
 //   - A Store is unusable after an error, because its caches may be ahead of the database. Close it and open another.
 package store
 
@@ -79,6 +80,7 @@ type Store struct {
 	guard   *sql.Conn     // holds the lock behind a pooler; otherwise nil
 	lock    *durable.Lock // nil for PostgreSQL
 
+	hold           Hold
 	droppedThrough int64 // newest record that Drop deleted
 	upgradedFrom   int   // the schema version under which the rows were assessed, while Reassessing is set
 	reveals        *objections.Index
@@ -181,8 +183,9 @@ func (s *Store) migrate(ctx context.Context) error {
 func (s *Store) load(ctx context.Context) error {
 	var from int64
 	err := s.conn.QueryRowContext(ctx, `SELECT blocks, root, as_of_ns, from_ns, complete_ns, dropped_through, reassessing,
-		upgraded_from FROM mirror`).Scan(&s.Blocks, &s.Root, &s.AsOfUnixNano, &from, &s.CompleteUnixNano,
-		&s.droppedThrough, &s.Reassessing, &s.upgradedFrom)
+		upgraded_from, COALESCE(held_from, 0), COALESCE(held_by, '') FROM mirror`).Scan(&s.Blocks, &s.Root,
+		&s.AsOfUnixNano, &from, &s.CompleteUnixNano, &s.droppedThrough, &s.Reassessing, &s.upgradedFrom, &s.hold.From,
+		&s.hold.Recovery)
 	if err != nil {
 		return err
 	}
@@ -260,7 +263,11 @@ func (s *Store) transact(ctx context.Context, write func() error) error {
 	if err := s.exec(ctx, s.dialect.begin); err != nil {
 		return err
 	}
-	if err := write(); err != nil {
+	err := write()
+	if err == nil {
+		err = s.holdChanges(ctx)
+	}
+	if err != nil {
 		if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "55P03" { // lock_not_available
 			return fmt.Errorf("%w; look for a session of another program that is idle in transaction", err)
 		}
