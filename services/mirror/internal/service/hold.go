@@ -32,6 +32,7 @@ type findings struct {
 // reviewHold holds the records that a recovery drops if the mirror cannot follow that recovery. It releases them if
 // the operator has declared the recovery forged, or if the mirror follows the database's own history again.
 func (s *Service) reviewHold(ctx context.Context, db *store.Store, found *findings) error {
+	s.reviews.Add(1)
 	unfollowed := cmp.Or(s.follower.Parted(), found.refused.Load())
 	if held, isHeld := db.Held(); isHeld {
 		// A replica that missed a genuine recovery also serves the database's history, but has no recent certificate.

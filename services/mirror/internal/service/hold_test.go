@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -82,8 +81,15 @@ func (r *running) releases() {
 	})
 }
 
-// awaitReview gives the writer time to review the hold again. A test can only miss a fault if that time is too short.
-func awaitReview() { time.Sleep(3 * reviewEvery) }
+// awaitReview waits until the writer has begun and finished another review of the hold.
+func (r *running) awaitReview() {
+	r.w.tb.Helper()
+	want := r.reviews.Load() + 2
+	testwait.Until(r.w.tb, "the hold is reviewed", func() error {
+		got := r.reviews.Load()
+		return r.want(got >= want, "%d reviews, want %d", got, want)
+	})
+}
 
 // eachJob runs a test on each kind of database, with the manual's ticket job and with that of release 0.6.0.
 func eachJob(t *testing.T, test func(t *testing.T, w *world, poll string)) {
@@ -173,7 +179,7 @@ func TestC8_TheOperatorReleasesTheHoldOfAForgedRecovery(t *testing.T) {
 		m = w.start()
 		m.releases()
 		m.says("lacks configuration")
-		awaitReview()
+		m.awaitReview()
 		w.wantReleased(s, poll)
 	})
 }
@@ -246,7 +252,7 @@ func TestC8_AStaleReplicaReleasesNoHold(t *testing.T) {
 		w.Become(t, own)
 		m = w.start().sync()
 		m.says("has not heard from a quorum")
-		awaitReview()
+		m.awaitReview()
 		w.db.Do(poll)
 		w.db.Want(wholeFeed, fmt.Sprint(s.kept, "|measurement"))
 		w.db.Want(openTickets, lines(s.kept, s.fined)...)
@@ -267,8 +273,7 @@ func TestC8_AMinorityCausesNoHold(t *testing.T) {
 	s.backup.Do(func(n *statetest.Network) { n.Recover() })
 	w.askFirst(s.backup)
 	w.pass(1, 90, "a")
-	w.start().sync()
-	awaitReview()
+	w.start().sync().awaitReview()
 	w.db.Want("SELECT DISTINCT outcome FROM measurements", "unchallenged")
 }
 

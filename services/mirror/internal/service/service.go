@@ -67,6 +67,7 @@ type Service struct {
 	held             atomic.Pointer[error]          // describes the database's hold; nil if it has none
 	database, ledger health
 	stored, dropped  atomic.Uint64 // measurements
+	reviews          atomic.Uint64 // calls of reviewHold; tests wait for the next one
 }
 
 // health is the state of something that the mirror depends on.
