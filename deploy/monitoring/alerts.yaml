@@ -264,6 +264,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has had no successful backup in the last 36 hours."
           runbook: change.md#back-up-a-machine
+      - alert: LacreBackupLacksConfiguration
+        expr: lacre_ledger_backup_outdated == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The last backup of {{ $labels.instance }} is not known to have the configuration in force. Back up now; meters stop if a restore drops a configuration that they know.
+          runbook: change.md#back-up-a-machine
       - alert: LacreVersionsDiffer
         expr: count(count by (version) (lacre_build_info)) > 1
         for: 1h

@@ -601,6 +601,20 @@ tests:
             exp_annotations:
               summary: b has had no successful backup in the last 36 hours.
               runbook: change.md#back-up-a-machine
+  - name: after a new configuration, one replica is backed up and another is not
+    interval: 5m
+    input_series:
+      - {series: 'lacre_ledger_backup_outdated{instance="a"}', values: '0 1 1 0+0x10'}
+      - {series: 'lacre_ledger_backup_outdated{instance="b"}', values: '0 1+0x12'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: LacreBackupLacksConfiguration, exp_alerts: []}
+      - eval_time: 40m
+        alertname: LacreBackupLacksConfiguration
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: b}
+            exp_annotations:
+              summary: The last backup of b is not known to have the configuration in force. Back up now; meters stop if a restore drops a configuration that they know.
+              runbook: change.md#back-up-a-machine
   - name: a log is not read
     interval: 10s
     input_series:

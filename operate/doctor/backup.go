@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/settings/lastbackup"
 )
 
@@ -46,5 +47,20 @@ func (x *examination) localBackup(n *node) {
 			"no backup has succeeded for %.0f hours; %s", x.Now().Sub(began).Hours(), lastSuccess)
 	default:
 		x.add(n.ID, "backup", OK, "", "%s", lastSuccess)
+	}
+}
+
+// backupConfiguration adds a notice if a replica's last successful backup may lack the configuration in force.
+func (x *examination) backupConfiguration(n *node, inForce *state.Config) {
+	key := n.tlsKeyPath()
+	if key == "" || inForce.Replica(n.ID) == nil {
+		return
+	}
+	switch lastbackup.CoverageOf(key, inForce.Digest) {
+	case lastbackup.Outdated:
+		x.add(n.ID, "backup", Notice, lastbackup.Advice, "the configuration in its last backup is not the one in force")
+	case lastbackup.Unrecorded:
+		x.add(n.ID, "backup", Notice, lastbackup.Advice, "its last backup does not record its configuration")
+	case lastbackup.NoBackup, lastbackup.Current:
 	}
 }

@@ -35,6 +35,7 @@ type Level string
 const (
 	OK      Level = "ok"
 	Skipped Level = "skipped" // it could not be checked
+	Notice  Level = "notice"  // it needs action, but changes no verdict and no exit code
 	Warn    Level = "warn"
 	Fail    Level = "fail"
 )
@@ -66,8 +67,6 @@ type Report struct {
 	// Answer reports whether the network can measure now, and what one more loss would stop.
 	Answer health.Answer `json:"answer"`
 	Items  []Item        `json:"items"`
-	// Notices ask for an action, but change neither verdict.
-	Notices []Item `json:"notices,omitempty"`
 	// Newest is the newest certified block; nil if the ledger could not be read.
 	Newest *Block `json:"newest_block,omitempty"`
 	// Ordering is the engine that orders the ledger; nil if the ledger could not be read.
@@ -109,7 +108,6 @@ const networkNode = "network"
 type examination struct {
 	Options
 	items     []Item
-	notices   []Item
 	newest    *Block
 	reports   reports
 	standings []Replica
@@ -145,7 +143,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 
 func (x *examination) report() *Report {
 	r := &Report{Verdict: Sound, Answer: x.answer, Items: x.items, Ordering: x.ordering,
-		Notices: x.notices, Newest: x.newest,
+		Newest:   x.newest,
 		Replicas: x.standings, Approvals: append([]endorsing.Approval{}, x.approvals...), TrustFile: x.book.trustFile}
 	for _, i := range r.Items {
 		if i.Level == Fail {
@@ -163,11 +161,6 @@ func (x *examination) add(node, check string, level Level, remedy, found string,
 		remedy = ""
 	}
 	x.items = append(x.items, Item{Node: node, Check: check, Level: level, Found: fmt.Sprintf(found, args...),
-		Remedy: remedy})
-}
-
-func (x *examination) notify(node, check, remedy, found string, args ...any) {
-	x.notices = append(x.notices, Item{Node: node, Check: check, Level: Warn, Found: fmt.Sprintf(found, args...),
 		Remedy: remedy})
 }
 
@@ -196,7 +189,6 @@ func (r *Report) Text() string {
 			fmt.Fprintf(&b, "%8s Remedy: %s\n", "", i.Remedy)
 		}
 	}
-	b.WriteString(r.noticesText())
 	fmt.Fprintf(&b, "%s: %d ok, %s, %d failed, %d skipped\n", r.Verdict, count[OK],
 		plural.Count(count[Warn], "warning"), count[Fail], count[Skipped])
 	return b.String()

@@ -88,6 +88,7 @@ func (x *examination) network(ctx context.Context) {
 			x.enoughReplicas(n, snapshot)
 			x.orderingLog(n, replicas, snapshot.Config())
 			x.missingPeers(n, snapshot.Config())
+			x.backupConfiguration(n, snapshot.Config())
 		}
 	}
 	x.findObstacles(contacts, snapshot)

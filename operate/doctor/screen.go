@@ -203,15 +203,6 @@ func (i Item) text() string {
 	return text
 }
 
-func (r *Report) noticesText() string {
-	var b strings.Builder
-	for _, notice := range r.Notices {
-		notice.Level = "note"
-		b.WriteString(notice.text())
-	}
-	return b.String()
-}
-
 // Screen formats the report for one screen: whether the network can measure, the replicas, and any other
 // problems with their remedies.
 func (r *Report) Screen(now time.Time) string {
@@ -283,10 +274,10 @@ func (r *Report) Screen(now time.Time) string {
 	if answer > 0 || len(others) > 0 { // "0 problems" would mislead if no replica answers
 		fmt.Fprintf(&b, "\n%s\n", plural.Count(len(others), word))
 	}
-	for _, i := range others {
+	notices := slices.DeleteFunc(slices.Clone(r.Items), func(i Item) bool { return i.Level != Notice })
+	for _, i := range slices.Concat(others, notices) {
 		b.WriteString(i.text())
 	}
-	b.WriteString(r.noticesText())
 	return b.String()
 }
 

@@ -30,14 +30,14 @@ func (x *examination) unfinishedSync() {
 	run, err := lastsync.Read(x.book.dir)
 	switch {
 	case err != nil:
-		x.notify(networkNode, "unfinished", "run `lacre network sync`, which replaces that file",
+		x.add(networkNode, "unfinished", Notice, "run `lacre network sync`, which replaces that file",
 			"the outcome of the last sync is unknown: %v", err)
 	case run != nil:
 		command := "lacre network sync " + shell.Quoted(x.book.dir) + " --folder " + shell.Quoted(run.Folder)
 		if run.Lost != nil {
 			command += " --lost " + shell.Quoted(strings.Join(run.Lost, ","))
 		}
-		x.notify(networkNode, "unfinished", "run `"+command+"`, with --key if it asks for a signature",
+		x.add(networkNode, "unfinished", Notice, "run `"+command+"`, with --key if it asks for a signature",
 			"the last sync, at %s, was waiting for %s", run.At.UTC().Format(time.RFC3339), strings.Join(run.Awaited, "; "))
 	}
 }

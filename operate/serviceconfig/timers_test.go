@@ -16,14 +16,15 @@ func TestTimersFireEveryDay(t *testing.T) {
 		t.Fatalf("found the timers %q, %v", timers, err)
 	}
 	onCalendar := regexp.MustCompile(`(?m)^OnCalendar=(.*)$`)
+	interval := regexp.MustCompile(`(?m)^OnActiveSec=.+\nOnUnitInactiveSec=\d+min$`) // independent of the time of day
 	for _, timer := range timers {
 		text, err := os.ReadFile(timer)
 		if err != nil {
 			t.Fatal(err)
 		}
 		settings := onCalendar.FindAllStringSubmatch(string(text), -1)
-		if len(settings) == 0 {
-			t.Errorf("%s has no OnCalendar", timer)
+		if len(settings) == 0 && !interval.Match(text) {
+			t.Errorf("%s has neither OnCalendar nor an interval", timer)
 		}
 		for _, setting := range settings {
 			checkEveryDayHas(t, timer, setting[1])

@@ -8,6 +8,9 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/settings/lastbackup"
+	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/services/ledger/backup"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
 )
@@ -66,6 +69,22 @@ func (h backupHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler) // the client notices the truncated stream
 	}
 	h.ledger.log.InfoContext(r.Context(), "a backup was sent", "segments_left_out", have.Segments)
+}
+
+// backupGauge returns the metric that compares the last backup with the configuration in force.
+func (s *Service) backupGauge(tlsKey string) *admin.Gauges {
+	g := new(admin.Gauges)
+	g.Gauge("lacre_ledger_backup_outdated",
+		"1 if the last successful backup has a configuration that is unknown or not in force, otherwise 0.", nil,
+		func(emit func(float64, ...string)) {
+			config, err := state.GetConfig(s.ledger.store)
+			if err != nil || config == nil {
+				return
+			}
+			coverage := lastbackup.CoverageOf(tlsKey, config.Digest)
+			emit(boolValue(coverage == lastbackup.Outdated || coverage == lastbackup.Unrecorded))
+		})
+	return g
 }
 
 // stalling is a writer that gives each write a separate deadline, so that the backup as a whole has no time limit.

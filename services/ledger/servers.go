@@ -91,6 +91,7 @@ func (s *Service) openServers(c *Config, clock func() time.Time, m *meters, metr
 // openAdmin binds the operator's port.
 func (s *Service) openAdmin(c *Config, metrics *prometheus.Registry) (err error) {
 	metrics.MustRegister(s.gauges(), admin.Certificate(s.node.NotAfter), lastbackup.Gauge(c.TLSKey))
+	metrics.MustRegister(s.backupGauge(c.TLSKey))
 	backups := backupHandler{ledger: s.ledger, restricted: s.servers.api.Restricted}
 	s.servers.admin, err = admin.New(c.Admin, admin.Options{
 		Service: "ledger", NodeID: c.NodeID, Formats: map[string]int{"proposal": propose.Version},

@@ -106,7 +106,7 @@ func measuringStopped(r *doctor.Report) bool {
 }
 
 func toneOfNetwork(r *doctor.Report) screen.Tone {
-	allPassed := r.Verdict == doctor.Sound && len(itemsAt(r, doctor.OK)) == len(r.Items) && len(r.Notices) == 0
+	allPassed := r.Verdict == doctor.Sound && len(itemsAt(r, doctor.OK)) == len(r.Items)
 	switch {
 	case measuringStopped(r) || r.Verdict == doctor.Unsound:
 		return screen.Bad
@@ -179,7 +179,7 @@ func addFindings(s *base.Summary, r *doctor.Report) {
 	}
 	s.Problems = append(s.Problems, describeAll(doctor.Fail)...)
 	s.Warnings = append(s.Warnings, describeAll(doctor.Warn)...)
-	s.Warnings = append(s.Warnings, describeItems(r.Notices)...)
+	s.Warnings = append(s.Warnings, describeAll(doctor.Notice)...)
 	if r.Verdict != doctor.Undecided {
 		s.Warnings = append(s.Warnings, describeAll(doctor.Skipped)...)
 		return

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -30,6 +31,7 @@ import (
 func newNetworkBackup(a *base.App) *cobra.Command {
 	var job machinebackup.Job
 	var target base.Target
+	var due bool
 	c := a.Reading(&cobra.Command{
 		Use:   "backup DIR",
 		Short: "Back up all of this machine's data that cannot be regenerated",
@@ -42,13 +44,23 @@ encrypted, so protect it like the machine.
 The previous backup stays intact until the new one is complete. If something is
 missing or damaged, the command keeps the earlier copy and saves the rest.
 It drops erased evidence, and the keys and ledgers of revoked or removed nodes.
-"lacre status" reports a failed backup until the next one succeeds.
+If the new backup does not extend a ledger of the previous one, as after a
+recovery that dropped blocks, the previous one is kept whole in kept-NUMBER.
 
-Exit code: 0 success; 3 something was not saved.`,
+"lacre status" reports a failed backup until the next one succeeds, and a backup
+whose configuration is not the one in force. --due checks only the latter, for
+a timer, and saves nothing.
+
+Exit code: 0 success, or a backup is due; 1 with --due, no backup is due; 2 with
+--due, the ledger could not be read; 3 something was not saved.`,
 		Example: `  lacre network backup /var/lib/lacre --out /backup/lacre
-  lacre network backup /var/lib/lacre --out /backup/lacre --also /etc/lacre`,
+  lacre network backup /var/lib/lacre --out /backup/lacre --also /etc/lacre
+  lacre network backup /var/lib/lacre --due && systemctl start lacre-backup`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
+			if due {
+				return runBackupDue(c.Context(), a, &target, args[0])
+			}
 			if job.Out == "" {
 				return base.Usage("give --out, the directory of the backup")
 			}
@@ -59,8 +71,41 @@ Exit code: 0 success; 3 something was not saved.`,
 	c.Flags().StringVarP(&job.Out, "out", "o", "", "`directory` of the backup")
 	c.Flags().StringArrayVar(&job.Also, "also", nil, "another `file` or directory to save (repeat)")
 	c.Flags().BoolVar(&job.WithCold, "with-cold", false, "copy the replica's cold storage too")
+	c.Flags().BoolVar(&due, "due", false, "only check whether a replica's backup lacks the configuration in force")
+	base.IgnoredWith(c, "due", "out", "also", "with-cold")
 	target.Patience.Flags(c)
 	return c
+}
+
+// runBackupDue reports whether a replica in dir needs a backup of the configuration in force.
+func runBackupDue(ctx context.Context, a *base.App, target *base.Target, dir string) error {
+	if err := makeAbsolute(&dir); err != nil {
+		return err
+	}
+	target.Dir = dir
+	_, history, err := target.VerifiedHistory(ctx, new(base.TrustFlags), "")
+	if err != nil {
+		// Exit code 1 would claim that no backup is due.
+		return base.Undecided(ctx, fmt.Errorf("read the configuration in force: %w", err))
+	}
+	replicas := machinebackup.Due(dir, history.InForce())
+	if len(replicas) > 0 { // a revoked replica may still be in the configuration, but is never saved
+		facts, err := backupFacts(ctx, target)
+		if err != nil {
+			return base.Undecided(ctx, fmt.Errorf("read the nodes on the ledger: %w", err))
+		}
+		replicas = slices.DeleteFunc(replicas, func(id string) bool { return slices.Contains(facts.Ended, id) })
+	}
+
+	result := struct {
+		Due      bool     `json:"due"`
+		Replicas []string `json:"replicas,omitempty"`
+	}{len(replicas) > 0, replicas}
+	if !result.Due {
+		return a.Conclude(result, "no backup is due\n", base.ExitRefuted)
+	}
+	return a.Print(result, "a backup is due: none is known to have the configuration in force for "+
+		strings.Join(replicas, ", ")+"\n")
 }
 
 func runNetworkBackup(ctx context.Context, a *base.App, target *base.Target, job machinebackup.Job) error {
@@ -173,6 +218,7 @@ func backupFacts(ctx context.Context, target *base.Target) (machinebackup.Facts,
 		return none, err
 	}
 	facts := machinebackup.Facts{Keys: map[string]map[string][]byte{}, Erasures: map[string][][]byte{}}
+	facts.Configuration = history.InForce().Digest
 	for _, n := range list.Nodes {
 		node, err := state.GetNode(snapshot, n.ID)
 		if err != nil {
@@ -226,10 +272,13 @@ func concludeBackup(a *base.App, r *machinebackup.Report, failure int) error {
 
 func backupText(r *machinebackup.Report) string {
 	var b strings.Builder
-	row := func(label string, value any) { fmt.Fprintf(&b, "%-12s %v\n", label, value) }
+	row := func(label string, value any) { fmt.Fprintf(&b, "%-13s %v\n", label, value) }
 	row("backup of", r.Began.Format(time.RFC3339))
 	for _, dir := range r.Ledgers {
 		row("ledger", base.ShortPath(dir))
+	}
+	for _, id := range slices.Sorted(maps.Keys(r.Configurations)) {
+		row("configuration", r.Configurations[id]+" of "+id)
 	}
 	row("keys", r.Keys)
 	row("evidence", r.Evidence)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/network/foldersync"
+	"github.com/lacre-metrology/lacre/internal/settings/lastbackup"
 	"github.com/lacre-metrology/lacre/operate/signedfile"
 )
 
@@ -40,6 +41,7 @@ replica with the new keys. Once started, it fetches the ledger from the others.`
 			if err != nil {
 				return fmt.Errorf("%s, by %s: %w", c.DataDir, args[1], err)
 			}
+			a.Say("%s", lastbackup.AdviceAfterRecovery)
 			if rejoin {
 				return a.Print(struct {
 					NodeID string `json:"node_id"`

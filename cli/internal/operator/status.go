@@ -50,8 +50,8 @@ the nodes configured on this machine. --json always includes everything. The
 command changes nothing.
 
 Each cause is shown once, with its consequences and the next step. --details and
---json also list the checks that failed because of it. A note, such as one on an
-unfinished "lacre network sync", changes no exit code.
+--json also list the checks that failed because of it. A notice, such as one on
+an unfinished "lacre network sync", changes no exit code.
 
 With --watch the screen is refreshed until you interrupt it. It also shows the
 age of the newest block, and the records certified per second.
@@ -144,10 +144,9 @@ func showStatus(c *cobra.Command, a *base.App, e *examine, watched *pace, failOn
 		Approvals []endorsing.Approval `json:"approvals"`
 		Problems  []doctor.Item        `json:"problems"`
 		Items     []doctor.Item        `json:"items"`
-		Notices   []doctor.Item        `json:"notices,omitempty"`
 		Newest    *doctor.Block        `json:"newest_block,omitempty"`
 	}{report.Answer, report.Verdict, report.Ordering, report.Replicas, report.Approvals, report.Problems(), report.Items,
-		report.Notices, report.Newest}
+		report.Newest}
 	now := time.Now()
 	text := report.Screen(now)
 	summary := summariseStatus(report, now)

@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/settings/lastbackup"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/platform/shell"
@@ -106,6 +107,9 @@ func submit(ctx context.Context, a *base.App, desk *drafting.Desk, b batch.Batch
 	text := fmt.Sprintf("statement %s is record %d, certified at height %d\n", s.Statement, s.Index, s.CertifiedHeight)
 	if err := a.PrintFolded(s, text); err != nil {
 		return err
+	}
+	if b[0].PayloadType == record.TypeNetworkConfig {
+		a.Say("%s", lastbackup.Advice)
 	}
 	if b[0].PayloadType == record.TypeApproval && a.Brief() {
 		a.Say("next: if the endorsers do not have the module yet, the network's operator runs\n" +

@@ -75,6 +75,7 @@ func advanceChange(ctx context.Context, run *Run, fingerprint string, foundingDr
 	// The directory is updated even if a submission fails, because the ledger may have changed in other ways.
 	submitErr := r.submitSignedChange(ctx, inForce, pending)
 	nodesErr := advanceNodes(ctx, run, ledger)
+	r.adviseBackup(inForce.Config)
 	if err := r.book.update(ctx); err != nil {
 		return errors.Join(submitErr, nodesErr, err)
 	}

@@ -612,6 +612,7 @@ func (r *recoveryRun) reportApplied(local *localReplica, stored *storedRecovery)
 		NodeID string `json:"node_id"`
 		Height uint64 `json:"height"`
 	}{local.config.NodeID, stored.config.GetRecovery().GetHeight() + 1}
+	defer r.adviseBackupAfterRecovery() // it follows the advice to start the replica
 	return r.user.Print(applied, fmt.Sprintf("%s has applied the recovery, which is block %d. Unless it runs, "+
 		"start it:\n  systemctl start lacre-ledger@%[1]s\n", applied.NodeID, applied.Height))
 }

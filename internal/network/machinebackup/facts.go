@@ -29,6 +29,8 @@ type Facts struct {
 	Keys map[string]map[string][]byte
 	// Erasures holds the evidence keys whose owners ordered an erasure, by the piece's digest in hexadecimal.
 	Erasures map[string][][]byte
+	// Configuration is the digest of the configuration in force.
+	Configuration digest.Digest
 }
 
 var errOtherKey = errors.New("the ledger has another key")

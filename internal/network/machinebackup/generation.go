@@ -7,14 +7,17 @@
 //	000007/outside/PATH  files with an absolute path elsewhere
 //	000007/buckets/ID    evidence from a bucket
 //
+// A subdirectory such as kept-000006 is a backup directory too. It holds a generation that was not replaced.
+//
 // Source: docs/operate/change.md, "Back up a machine".
 //
 // Invariants:
 //   - A generation never changes. The next one shares its unchanged files through hard links, and replaces it with one
 //     rename after every file has been read back.
+//   - A generation is kept unless the next one is known to extend each of its ledgers (docs/adr/0078).
 //   - If the source is damaged, the new generation keeps the earlier copy of everything that could not be saved.
 //   - Evidence that the ledger orders erased, and the keys of revoked or removed nodes, are neither saved nor
-//     restored.
+//     restored. They do stay in a kept generation.
 //   - A configured path that overlaps another service's or the network's files is a problem. It neither adds anything
 //     to the backup nor excludes anything.
 //   - A restore overwrites nothing, and gives a service only what its user owned at the backup or owns already.
@@ -40,6 +43,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -52,6 +56,7 @@ const (
 	manifestName    = "manifest"
 	manifestVersion = 1
 	unfinishedName  = "unfinished"
+	keptPrefix      = "kept-"
 	numberPattern   = "[0-9][0-9][0-9][0-9][0-9][0-9]"
 
 	insideArea  = "files"
@@ -83,6 +88,10 @@ type entry struct {
 	Setting string      `json:"setting,omitempty"` // for a key, the setting that names it
 	Bucket  string      `json:"bucket,omitempty"`  // for an object, the URL of its store
 	Cold    string      `json:"cold,omitempty"`    // for a data directory, the name of cold storage with the same owner
+
+	// Configuration is, for a data directory, the digest of its newest certified configuration. Backups of release
+	// 0.6.0 and earlier lack it.
+	Configuration string `json:"configuration,omitempty"`
 }
 
 func (e entry) isDir() bool { return e.Kind == kindDirectory || e.Kind == kindData }
@@ -97,6 +106,9 @@ type manifest struct {
 	LeftOut   []Omission       `json:"left_out"`
 	Problems  []string         `json:"problems"`
 	Entries   map[string]entry `json:"entries"` // by path in the generation
+
+	// KeepsPrevious is set if the previous generation must be moved aside instead of being removed.
+	KeepsPrevious bool `json:"keeps_previous,omitempty"`
 }
 
 // names returns the names of all entries. A directory precedes its content.
@@ -202,6 +214,9 @@ func (g *generation) commit(target string) error {
 	if err := durable.SyncDir(parent); err != nil {
 		return err
 	}
+	if err := g.setPreviousAside(); err != nil {
+		return err
+	}
 	numbers, err := fs.Glob(os.DirFS(parent), numberPattern)
 	for _, number := range numbers {
 		if number < filepath.Base(target) {
@@ -210,6 +225,14 @@ func (g *generation) commit(target string) error {
 	}
 	return err
 }
+
+// number returns the number of a committed generation, or 0 if there is no backup yet.
+func (g *generation) number() int {
+	number, _ := strconv.Atoi(filepath.Base(g.dir))
+	return number
+}
+
+func generationName(number int) string { return fmt.Sprintf("%06d", number) }
 
 // openExisting is like newestGeneration, but requires a backup.
 func openExisting(dir string) (*generation, error) {

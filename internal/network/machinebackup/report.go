@@ -27,17 +27,23 @@ type Report struct {
 	Problems  []string   `json:"problems,omitempty"`
 	Units     []string   `json:"units,omitempty"` // after a restore, the systemd units to start
 
+	// Configurations holds the digest of each ledger's newest certified configuration, by replica, if it is recorded.
+	Configurations map[string]string `json:"configurations,omitempty"`
+
 	// FromIncomplete is set by a restore whose backup had problems, so files may be missing or older.
 	FromIncomplete bool `json:"from_incomplete_backup,omitempty"`
 }
 
 func (g *generation) report() *Report {
 	r := &Report{NetworkID: g.NetworkID, Began: g.Began, NeedsCold: g.NeedsCold, LeftOut: g.LeftOut,
-		Problems: g.Problems, Ledgers: []string{}}
+		Problems: g.Problems, Ledgers: []string{}, Configurations: map[string]string{}}
 	for _, name := range g.names() {
-		switch g.Entries[name].Kind {
+		switch e := g.Entries[name]; e.Kind {
 		case kindData:
 			r.Ledgers = append(r.Ledgers, g.path(name))
+			if e.Configuration != "" {
+				r.Configurations[e.Node] = e.Configuration
+			}
 		case kindKey:
 			r.Keys++
 		case kindEvidence:

@@ -194,14 +194,20 @@ func (r *restorer) restoreFile(name string, e entry) error {
 	return durable.SyncDir(filepath.Dir(path))
 }
 
-// createFile copies a saved file to path. It holds the directory open, so that a new link cannot redirect a step.
+// createFile copies a saved file to path.
 func (r *restorer) createFile(path, name string, e entry) error {
-	const temporary = ".restoring.0.tmp"
 	source, err := os.Open(r.from.path(name))
 	if err != nil {
 		return err
 	}
 	defer source.Close() //nolint:errcheck // opened for reading.
+	return r.writeFile(path, source, e)
+}
+
+// writeFile creates a file with the owner and mode of e. It holds the directory open, so that a new link cannot
+// redirect a step.
+func (r *restorer) writeFile(path string, source io.Reader, e entry) error {
+	const temporary = ".restoring.0.tmp"
 	parent, err := safepath.MakeDir(filepath.Dir(path), parentMode)
 	if err != nil {
 		return err
@@ -308,6 +314,9 @@ func (r *restorer) prepareService(service *service) error {
 	case service.program == "ledger":
 		if err := r.restoreLedger(service); err != nil {
 			return fmt.Errorf("the ledger of %s was not restored: %w", id, err)
+		}
+		if err := r.recordConfiguration(service); err != nil {
+			r.note(`"lacre status" will not report that the backup of %s is outdated: %v`, id, err)
 		}
 	}
 	for _, one := range service.settings {

@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
+	"strings"
 	"time"
 
 	"github.com/lacre-metrology/lacre/internal/settings/lastbackup"
@@ -84,6 +84,7 @@ func Save(ctx context.Context, job Job) (_ *Report, err error) {
 		return nil, err
 	}
 	s.reportLosses()
+	s.decideOnPrevious()
 	if err := s.keepEarlierCopies(); err != nil {
 		return nil, err
 	}
@@ -106,7 +107,7 @@ func prepareOut(dir, out string) error {
 	used := exists(filepath.Join(out, durable.LockName))
 	for _, child := range children {
 		name := child.Name()
-		numbered, _ := filepath.Match(numberPattern, name) // the pattern is valid
+		numbered, _ := filepath.Match(numberPattern, strings.TrimPrefix(name, keptPrefix)) // the pattern is valid
 		if !numbered && name != durable.LockName && (name != unfinishedName || !used) {
 			return remedy.With(fmt.Errorf("%s contains %s, which is not part of a machine's backup", out, name),
 				"give --out a new or empty directory")
@@ -126,6 +127,9 @@ func prepareOut(dir, out string) error {
 
 func (s *saver) begin() (err error) {
 	if s.previous, err = newestGeneration(s.Out); err != nil {
+		return err
+	}
+	if err := s.previous.setPreviousAside(); err != nil { // the last run may have been interrupted before this step
 		return err
 	}
 	if s.Facts.Keys == nil { // the ledger did not answer
@@ -248,13 +252,12 @@ func (s *saver) keep(name string) error {
 	return nil
 }
 
-// finish commits the generation and, if it has no problem, records its time for the nodes' metric.
+// finish commits the generation and, if it has no problem, records its time and configurations for the nodes.
 func (s *saver) finish() (*Report, error) {
 	slices.SortFunc(s.next.LeftOut, func(a, b Omission) int {
 		return cmp.Or(cmp.Compare(a.Why, b.Why), cmp.Compare(a.What, b.What))
 	})
-	number, _ := strconv.Atoi(filepath.Base(s.previous.dir)) // 0 for the first backup
-	if err := s.next.commit(filepath.Join(s.Out, fmt.Sprintf("%06d", number+1))); err != nil {
+	if err := s.next.commit(filepath.Join(s.Out, generationName(s.previous.number()+1))); err != nil {
 		return nil, err
 	}
 	report := s.next.report()
@@ -270,6 +273,11 @@ func (s *saver) finish() (*Report, error) {
 		}
 		if err := lastbackup.Record(service.get("tls_key"), s.next.Began); err != nil {
 			report.Notes = append(report.Notes, "the alert on the backup's age will fire: "+err.Error())
+		}
+		if configuration, isReplica := report.Configurations[service.nodeID()]; isReplica {
+			if err := lastbackup.RecordConfiguration(service.get("tls_key"), configuration); err != nil {
+				report.Notes = append(report.Notes, "the backup will count as outdated: "+err.Error())
+			}
 		}
 	}
 	return report, nil

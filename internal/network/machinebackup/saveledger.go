@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/internal/system/sockets"
 	"github.com/lacre-metrology/lacre/services/ledger/backup"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
@@ -50,16 +51,27 @@ func (s *saver) saveLedger(ctx context.Context, replica *service) error {
 		}
 	}
 	if err == nil && held != nil && copied.Height < held.CertifiedHeight {
-		err = fmt.Errorf("it ends with block %d, and the earlier copy with block %d; let the replica catch up",
-			copied.Height, held.CertifiedHeight)
+		// A ledger that a recovery has shortened is saved, and decideOnPrevious keeps the earlier copy.
+		if _, compareErr := compareLedgers(s.previous.path(name), dir); !errors.Is(compareErr, errOtherHistory) {
+			err = fmt.Errorf("it ends with block %d, and the earlier copy with block %d; let the replica catch up",
+				copied.Height, held.CertifiedHeight)
+		}
 	}
 	if err != nil {
 		return errors.Join(err, os.RemoveAll(dir))
 	}
+	configuration, err := certifiedConfiguration(dir, copied)
+	if err != nil {
+		return errors.Join(err, os.RemoveAll(dir))
+	}
+	if inForce := s.Facts.Configuration; inForce != digest.Zero && inForce != configuration {
+		s.notes = append(s.notes, "the ledger of "+replica.nodeID()+" lacks the configuration in force; "+
+			"let the replica catch up, and repeat the backup")
+	}
 	if err := s.addTree(name, entry{Kind: kindLedger, Node: replica.nodeID()}); err != nil {
 		return err
 	}
-	data := s.describe(entry{Kind: kindData, Node: replica.nodeID()}, info)
+	data := s.describe(entry{Kind: kindData, Node: replica.nodeID(), Configuration: configuration.String()}, info)
 	if cold := replica.get("cold.store"); filepath.IsAbs(cold) && !s.isRefused(replica, "cold.store") {
 		if info, err := os.Stat(cold); err == nil && s.owners.of(info).isUser(data.Owner) {
 			data.Cold = nameOf(s.Dir, cold)

@@ -1,6 +1,6 @@
 // Package lastbackup passes the time of a machine's last successful backup to its nodes, which export it as a metric.
 // The time is in a file beside each node's TLS key, because a node in a container sees only its own directory.
-// The package also keeps the cause of a failed backup, for "lacre status" and "lacre doctor".
+// The package also keeps the cause of a failed backup, and the network configuration in a replica's backup.
 //
 // Invariant: a missing or unreadable time counts as no backup.
 package lastbackup
@@ -20,7 +20,9 @@ import (
 func Path(tlsKey string) string { return filepath.Join(filepath.Dir(tlsKey), "last-backup") }
 
 // IsRecord reports whether a file is one of this package's. A backup leaves these out.
-func IsRecord(path string) bool { return path == Path(path) || filepath.Base(path) == failureName }
+func IsRecord(path string) bool {
+	return path == Path(path) || path == ConfigurationPath(path) || filepath.Base(path) == failureName
+}
 
 // Record stores the time at which a successful backup began.
 func Record(tlsKey string, began time.Time) error {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -77,6 +78,15 @@ func (a *Archive) Blocks() uint64 {
 		return 0
 	}
 	return head.Height + 1
+}
+
+// Header returns the digest of a block's header. Unlike Block, it needs no cold storage.
+func (a *Archive) Header(height uint64) (digest.Digest, error) {
+	ref, ok, err := a.store.Block(height)
+	if err == nil && !ok {
+		err = fmt.Errorf("block %d: %w", height, storage.ErrNotStored)
+	}
+	return ref.Header, storage.AsReason(err)
 }
 
 // ArchivedBlock is one block as stored in the directory.
