@@ -11,6 +11,7 @@ func TestAWarningCountsForWhoeverWatches(t *testing.T) {
 		doctor, watch Verdict
 	}{
 		"all is well":            {4, []Level{OK, Skipped}, Sound, Sound},
+		"a notice":               {4, []Level{OK, Notice}, Sound, Sound},
 		"a warning":              {4, []Level{OK, Warn}, Sound, Unsound},
 		"a failure":              {4, []Level{OK, Warn, Fail}, Unsound, Unsound},
 		"no answer":              {0, []Level{OK, Skipped}, Undecided, Undecided},

@@ -44,7 +44,7 @@ soon exceeds 0 stamps
 first_stamp=$(on operator head -n 1 /var/lib/lacre/feeder/public/timestamps/index)
 
 say "4b. it is backed up while it runs, and then lost"
-on operator systemd-analyze verify --man=no lacre-backup.{service,timer}
+on operator systemd-analyze verify --man=no lacre-backup{,-due}.{service,timer}
 on operator systemd-analyze security --threshold=25 --no-pager lacre-backup.service | tail -n 1
 for port in 7403 7413 7423; do [ "$(backup_time $port)" = 0 ]; done
 run operator 'Back up a machine' 1
