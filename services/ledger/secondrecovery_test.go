@@ -9,11 +9,11 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/core/envelope"
-	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/testing/testtier"
+	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/fsm"
@@ -39,7 +39,7 @@ func TestC8_ARecoveryAfterAnUncertifiedOneIsRefused(t *testing.T) {
 	})
 }
 
-// C8: it is enough that one survivor has the certificate of the earlier recovery. The other refers verifiers to it.
+// C8: it is enough that one survivor has the certificate of the earlier recovery. The other fetches it.
 func TestC8_OneSurvivorHasTheCertificateOfARecovery(t *testing.T) {
 	testtier.Integration(t)
 	simulate(t, func(t *testing.T) {
@@ -54,10 +54,11 @@ func TestC8_OneSurvivorHasTheCertificateOfARecovery(t *testing.T) {
 
 		c.measuresAgain(m, holder, other)
 		c.everyReceipt(holder, m.ID, []uint64{1, 2}, 3)
-		_, err := c.public(other).ListConfigurations(c.context(), &ledgerv1.ListConfigurationsRequest{})
-		if err == nil || !strings.Contains(err.Error(), string(reason.NotCertified)) {
-			t.Errorf("the history of %s: got %v, want %s", other, err, reason.NotCertified)
-		}
+		testwait.Until(t, other+" lists the configurations", func() error {
+			_, err := c.public(other).ListConfigurations(c.context(), &ledgerv1.ListConfigurationsRequest{})
+			return err
+		})
+		c.everyReceipt(other, m.ID, []uint64{1, 2}, 3)
 	})
 }
 

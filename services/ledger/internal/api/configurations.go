@@ -50,6 +50,25 @@ func (s *Server) ListConfigurations(_ context.Context,
 	return response, err
 }
 
+// MissingCertificates returns the certified blocks with a configuration whose own certificate this replica lacks.
+// ListConfigurations fails while there is one.
+func (s *Server) MissingCertificates() ([]state.BlockRef, error) {
+	blocks, err := s.configurationBlocks(s.Collector.Newest().Block.Height)
+	if err != nil {
+		return nil, err
+	}
+	var missing []state.BlockRef
+	for _, block := range blocks[1:] { // any certificate proves the genesis block
+		_, _, err := s.ofBlock(block)
+		if reason.Of(err) == reason.NotCertified {
+			missing = append(missing, block)
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return missing, nil
+}
+
 // configurationBlocks returns the blocks up to a height that contain a configuration.
 func (s *Server) configurationBlocks(height uint64) ([]state.BlockRef, error) {
 	var blocks []state.BlockRef // newest first

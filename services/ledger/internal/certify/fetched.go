@@ -37,6 +37,20 @@ func (c *Collector) check(block state.BlockRef, text []byte) (*tlog.Certificate,
 // Accept verifies another replica's certificate of a block that this replica has applied, and keeps it like one that
 // was assembled here. A valid certificate changes nothing if the block is already certified.
 func (c *Collector) Accept(block state.BlockRef, text []byte) error {
+	if err := c.CheckForVerifiers(block, text); err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if certified := (Certified{Block: block, Text: text}); block.Height > c.newest.Block.Height {
+		c.keep(certified)
+		c.adopt(certified)
+	}
+	return nil
+}
+
+// CheckForVerifiers is like Check, but also requires a log signature that verifiers accept.
+func (c *Collector) CheckForVerifiers(block state.BlockRef, text []byte) error {
 	certificate, quorum, err := c.check(block, text)
 	if err != nil {
 		return err
@@ -51,12 +65,6 @@ func (c *Collector) Accept(block state.BlockRef, text []byte) error {
 		return certificate.Log.Verify(c.verifier, key, certificate.Checkpoint) == nil
 	}) {
 		return errors.New("its log signature is not from a replica of the previous configuration")
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if certified := (Certified{Block: block, Text: text}); block.Height > c.newest.Block.Height {
-		c.keep(certified)
-		c.adopt(certified)
 	}
 	return nil
 }
