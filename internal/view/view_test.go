@@ -339,6 +339,19 @@ func TestOnlyAReplicaWithTheHeadTakesOver(t *testing.T) {
 	}
 }
 
+func TestAReplicaThatIsNotReadyIsPassedOver(t *testing.T) {
+	w := newWorld(t, 6)
+	w.Do(renew)
+	for _, why := range []reason.Reason{reason.NotReady, reason.NotCertified} {
+		starting := w.serve("starting", w.Ledger, func(r *ledgertest.Replica) {
+			r.OnCheckpoint = func(*ledgerv1.GetCheckpointResponse) error { return reason.New(why, "it is starting") }
+		})
+		if got := w.mustOpen(present, starting, w.serve("ready", w.Ledger)).Name(); got != "ready" {
+			t.Errorf("%s: chose %q", why, got)
+		}
+	}
+}
+
 func TestANetworkNeverOpensAnOlderView(t *testing.T) {
 	w := newWorld(t, 6)
 	w.Do(renew)

@@ -91,6 +91,7 @@ func runNetworkSync(ctx context.Context, a *base.App, s *syncFlags) error {
 		err = run.Recover(ctx, foldersync.RecoveryRequest{
 			Lost:        s.recovery.lost,
 			LeaveOut:    s.recovery.leaveOut,
+			Abandon:     s.recovery.abandon,
 			Rejoin:      s.recovery.rejoin,
 			Fingerprint: s.fingerprint,
 		})
@@ -137,6 +138,7 @@ func (s *syncFlags) isDrafting() bool { return len(s.organisations) > 0 }
 type recoveryFlags struct {
 	lost     []string // nil unless --lost is given
 	leaveOut []string
+	abandon  []string
 	rejoin   bool
 }
 
@@ -144,9 +146,10 @@ func (r *recoveryFlags) declare(c *cobra.Command) {
 	f := c.Flags()
 	f.StringSliceVar(&r.lost, "lost", nil, "recover without these replicas: `ID,ID`, or none")
 	f.StringSliceVar(&r.leaveOut, "leave-out", nil, "surviving replicas that the recovery removes: `ID,ID`")
+	f.StringArrayVar(&r.abandon, "abandon", nil, "`fingerprint` of a recovery that every backup lacks (repeat)")
 	f.BoolVar(&r.rejoin, "rejoin", false, "if your replica's newest block differs, move its data aside")
-	base.Rare(c, "leave-out", "rejoin")
-	base.OnlyWith(c, "lost", "leave-out", "rejoin")
+	base.Rare(c, "leave-out", "abandon", "rejoin")
+	base.OnlyWith(c, "lost", "leave-out", "abandon", "rejoin")
 }
 
 func (r *recoveryFlags) isRequested() bool { return r.lost != nil }

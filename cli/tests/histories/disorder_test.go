@@ -54,6 +54,26 @@ func (r *runbook) disturb(m *machine, line string, block []string) {
 	}
 }
 
+// signTogether runs a sync on all machines, each while the previous one waits at its prompt. All have then read the
+// folder before any of them signs. It returns the machines that have not run it, because an earlier one had no prompt.
+func (r *runbook) signTogether(machines []*machine, line string) (left []*machine) {
+	if len(machines) == 0 {
+		return nil
+	}
+	left = machines[1:]
+	r.atPrompt = func() {
+		r.note("the %s waits at its prompt", machines[0].name)
+		left = r.signTogether(machines[1:], line)
+	}
+	said, err := r.attempt(machines[0], line)
+	r.atPrompt = nil
+	mustRejoin := strings.Contains(said, "not applied") // the caller repeats that command
+	if err != nil && !mustRejoin {                      // not Fatalf, because a process's prompt is answered in another goroutine
+		r.t.Errorf("at the %s: %s\n%v\n%s", machines[0].name, line, err, said)
+	}
+	return left
+}
+
 // actOutOfTurn runs any sync of a block, early or again.
 func (r *runbook) actOutOfTurn(block []string) {
 	line := block[r.rng.IntN(len(block))]

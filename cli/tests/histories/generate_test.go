@@ -39,13 +39,17 @@ type step struct {
 	procedure action
 	traffic   traffic
 	disorder  bool   // organisations act out of turn, and files arrive late or twice
+	together  bool   // signers read the shared folder at the same moment
 	fault     action // zero if there is none
 }
 
 func (s step) String() string {
-	parts := []string{s.procedure.String(), string(s.traffic), "", s.fault.String()}
+	parts := []string{s.procedure.String(), string(s.traffic), "", "", s.fault.String()}
 	if s.disorder {
 		parts[2] = "disorder"
+	}
+	if s.together {
+		parts[3] = "together"
 	}
 	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "/")
 }
@@ -63,6 +67,8 @@ func parseStep(text string) (s step, err error) {
 			s.traffic = traffic(part)
 		case i > 0 && part == "disorder":
 			s.disorder = true
+		case i > 0 && part == "together":
+			s.together = true
 		default:
 			return s, fmt.Errorf("step %q has the unknown part %q", text, part)
 		}
@@ -184,6 +190,7 @@ var procedures = map[string]procedure{
 	"recover":            {4, planRecovery, (*network).recoverByRootKeys},
 	"lose-everything":    {2, anywhere, (*network).loseEverything},
 	"lose-ledgers":       {2, func(*model) ([]string, bool) { return nil, true }, (*network).loseLedgers},
+	"second-disaster":    {2, planSecondDisaster, (*network).sufferSecondDisaster},
 	"raise-version": {4, func(m *model) ([]string, bool) {
 		possible := m.old
 		m.old = false
@@ -235,7 +242,7 @@ func (m *model) planFault(procedure string) action {
 
 // planStep chooses the circumstances of a procedure.
 func (m *model) planStep(procedure action) step {
-	s := step{procedure: procedure, disorder: m.rng.IntN(3) == 0}
+	s := step{procedure: procedure, disorder: m.rng.IntN(3) == 0, together: m.rng.IntN(3) == 0}
 	likely := []traffic{busy, busy, busy, idle, idle, idle, idle, offline, offline, fastClock, slowClock}
 	s.traffic = likely[m.rng.IntN(len(likely))]
 	if m.rng.IntN(2) == 0 {

@@ -18,6 +18,7 @@
 //   - A fault before or during the procedure: a stopped node, a lost disk, a partition or a delay. A recovery may
 //     also have a lagging survivor.
 //   - Disorder: organisations act out of turn, and files reach the shared folder late or twice.
+//   - Signers who act together: all have read the shared folder before any of them signs.
 //
 // If a command fails or awaits something during a fault, the operators end the fault and repeat the command.
 //
@@ -75,6 +76,10 @@ var cases = []string{
 		"renew-tls:university,replica join-by-replay:university",
 	"10 bft " + totalLoss,
 	"11 raft " + totalLoss,
+	"12 bft second-disaster:authority,university,new",
+	"13 raft second-disaster:authority,university,new",
+	"14 bft second-disaster:authority,university,old",
+	"15 raft second-disaster:authority,university,old",
 }
 
 // simulatedCases are the histories that the gate simulates.
@@ -94,6 +99,11 @@ var simulatedCases = []string{
 	// The meter waited for a mutex during a slow call, which stopped the simulated clock.
 	"237424954 raft renew-tls:operator,replica/idle recover:university,authority/idle " +
 		"join-by-replay:operator/delay:operator",
+	// The files of a finished recovery blocked the next one.
+	"13 raft second-disaster:authority,university,new",
+	"15 raft second-disaster:authority,university,old change-in-folder:institute",
+	// Each signer waited for the others, and none submitted the change.
+	"16 raft change-in-folder:institute/together",
 	// These have the other procedures and faults.
 	"6 raft old raise-version/lose-disk:operator add-organisation:county1/disorder/delay:authority " +
 		"replace-root-key:county1/offline/partition:institute remove-organisation:county1/idle",

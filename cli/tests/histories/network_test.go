@@ -111,6 +111,8 @@ type network struct {
 	crashed  map[string]bool    // the nodes that will be started when the fault ends
 	journal  *os.File           // every command with its output
 	dropped  []string           // the files of receipts whose blocks a recovery has dropped
+	// abandoned has the files of the receipts that were issued between the last backups and a second disaster.
+	abandoned []string
 
 	meter      device
 	companions companions
@@ -118,6 +120,9 @@ type network struct {
 	step     int
 	trouble  trouble
 	disorder bool
+	together bool
+	// atPrompt, if not nil, is called once before the next command's first prompt is answered.
+	atPrompt func()
 	posts    map[string]post // by name, the newest version of each file that the shared folder has had
 }
 
@@ -190,6 +195,7 @@ func (n *network) take(seed uint64, s step) {
 	n.rng = rand.New(rand.NewPCG(seed, name.Sum64()))
 	n.step++
 	n.disorder = s.disorder
+	n.together = s.together
 	n.setTraffic(s.traffic)
 	n.scheduleFault(s.fault)
 
@@ -197,5 +203,6 @@ func (n *network) take(seed uint64, s step) {
 	n.beginFault() // if the procedure was too short for it
 	n.endFault()
 	n.disorder = false
+	n.together = false
 	n.settled()
 }

@@ -105,14 +105,13 @@ func (n *network) replaceGateway([]string) {
 func (n *network) revoked(m *machine, role string) {
 	id := m.nodes[role].id
 	n.until(id+" is revoked", func() error {
-		said := n.showNode(m, id)
-		return testwait.Want(strings.Contains(said, "revoked"), "%s", said)
+		said, err := n.showNode(m, id)
+		return testwait.Want(err == nil && strings.Contains(said, "revoked"), "%v\n%s", err, said)
 	})
 }
 
-func (n *network) showNode(m *machine, id string) string {
-	said, _ := n.run(n.dir, fmt.Sprintf("lacre node show %s --network %s --json", id, m.dir()), "")
-	return said
+func (n *network) showNode(m *machine, id string) (string, error) {
+	return n.run(n.dir, fmt.Sprintf("lacre node show %s --network %s --json", id, m.dir()), "")
 }
 
 // meterKnows reports whether the meter has saved the proof of a gateway's registration.
@@ -168,7 +167,11 @@ func (n *network) raiseVersion([]string) {
 // changeInFolder uses the folder of the founding, with all that earlier procedures have left in it.
 func (n *network) changeInFolder(args []string) {
 	m, days := n.machine(args[0]), 4+n.step
-	r := n.open("change.md", "How every change is made", cast{"authority": one(m), "signers": n.others()[:3]},
+	signers := n.others()
+	if !n.together { // otherwise the last signer finds that the change was submitted meanwhile
+		signers = signers[:3]
+	}
+	r := n.open("change.md", "How every change is made", cast{"authority": one(m), "signers": signers},
 		"96h", fmt.Sprint(days*24, "h"))
 	r.rest()
 	n.endFault()

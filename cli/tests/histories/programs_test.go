@@ -32,6 +32,10 @@ func (n *network) runInterrupted(dir, text, input string, interruption int) (sai
 	began := time.Now()
 	if strings.HasPrefix(text, "lacre ") {
 		o := &officer{input: input, converses: strings.Contains(text, " --folder ")}
+		if interruption == 0 {
+			o.hesitate = n.atPrompt
+			n.atPrompt = nil
+		}
 		err = n.lacre(ctx, dir, text, o, interruption)
 		said = o.screen.String()
 	} else {

@@ -22,6 +22,8 @@ type officer struct {
 	// converses is set for a command with a shared folder, whose prompts depend on how far earlier runs got. Any other
 	// command gets the input as one line.
 	converses bool
+	// hesitate, if not nil, is called before the first prompt of such a command is answered.
+	hesitate func()
 
 	mu        sync.Mutex
 	keyboard  io.Writer
@@ -57,6 +59,9 @@ func (o *officer) Write(p []byte) (int, error) {
 		return len(p), nil
 	}
 	for _, question := range prompt.FindAllStringSubmatch(o.screen.String(), -1)[o.answered:] {
+		if o.answered == 0 && o.hesitate != nil {
+			o.hesitate()
+		}
 		answer := o.input
 		if question[1] == "yes" && answer != noAnswer {
 			answer = "yes"

@@ -96,6 +96,9 @@ func (r *runbook) continueSurvivors() {
 	for _, m := range r.cast["university"] {
 		r.syncRecovery(m, signing[1])
 	}
+	if r.together && r.trouble.end == nil {
+		r.signTogether(others, signing[2])
+	}
 	for range others { // of several, the one that makes the final copy may not be the last to sign
 		for _, m := range others {
 			r.syncRecovery(m, signing[2])

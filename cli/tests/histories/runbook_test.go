@@ -108,6 +108,9 @@ func (r *runbook) lines(lines ...string) {
 		if len(machines) == 0 {
 			r.t.Fatalf("no machine plays the part in: %s", line)
 		}
+		if r.together && isSync(line) && r.trouble.end == nil {
+			machines = r.signTogether(machines, line)
+		}
 		for _, m := range machines {
 			if r.disorder {
 				r.disturb(m, line, lines)

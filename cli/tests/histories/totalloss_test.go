@@ -132,11 +132,7 @@ func (n *network) destroyAll() {
 
 // restoreAll restores each machine and publishes its lock. The outdated replica must be called lost, and no other.
 func (r *runbook) restoreAll(block []string, outdated *machine) {
-	for _, m := range r.machines {
-		if said, _ := r.try(m, block[0]); !strings.Contains(said, "The files are restored") {
-			r.t.Fatalf("at the %s: %s\n%s", m.name, block[0], said)
-		}
-	}
+	r.restoreFiles(block[0])
 
 	locking := *r // a delayed command may be repeated later, and must not sign then either
 	locking.declines = true
@@ -145,6 +141,15 @@ func (r *runbook) restoreAll(block []string, outdated *machine) {
 		said, err := locking.try(m, block[1])
 		if isTold := lostAdvice.MatchString(said); err != nil || isTold != (m == outdated) {
 			r.t.Fatalf("the %s is outdated: %t, but was told: %v\n%s", m.name, m == outdated, err, said)
+		}
+	}
+}
+
+// restoreFiles restores each machine while no replica runs.
+func (r *runbook) restoreFiles(line string) {
+	for _, m := range r.machines {
+		if said, _ := r.try(m, line); !strings.Contains(said, "The files are restored") {
+			r.t.Fatalf("at the %s: %s\n%s", m.name, line, said)
 		}
 	}
 }
@@ -189,7 +194,10 @@ func (n *network) prepareDecisions(m *machine) *decisions {
 // check checks whether the ledger has the revocation and the suspension.
 func (d *decisions) check(n *network, m *machine, want bool) {
 	n.endFault() // a machine that is cut off cannot tell
-	node := n.showNode(m, d.node)
+	node, err := n.showNode(m, d.node)
+	if err != nil {
+		n.t.Fatalf("node show %s: %v\n%s", d.node, err, node)
+	}
 	meter := n.sh(n.dir, "lacre meter history %s --network %s", d.meter, m.dir())
 	if strings.Contains(node, "revoked") != want || strings.Contains(meter, "under examination") != want {
 		n.t.Fatalf("the ledger has the decisions: want %t, got\n%s%s", want, node, meter)
@@ -197,7 +205,8 @@ func (d *decisions) check(n *network, m *machine, want bool) {
 }
 
 // checkReceiptsAfterLoss checks that the ledger has the record of each kept receipt. The holder of any other receipt
-// from before the loss must either find it there too, or be told that a recovery may have dropped it.
+// from before the loss must either find it there too, or be told that a recovery may have dropped it. The keys of an
+// abandoned recovery are in no trust bundle, so the holder of one of its receipts is told that the signers are unknown.
 //
 // A process for each of a thousand receipts would take minutes, during which the meter adds more. With real processes,
 // only every twentieth kept receipt therefore gets a command. The verify method looks up the records of all.
@@ -212,9 +221,13 @@ func (n *network) checkReceiptsAfterLoss(kept, beforeLoss []string) {
 			continue
 		}
 		said, err := n.verifyAfterRecovery(m, path)
+		isExplained := strings.Contains(said, "recovery dropped")
+		if slices.Contains(n.abandoned, path) {
+			isExplained = isExplained || strings.Contains(said, "unknown to the trust bundle")
+		}
 		switch {
 		case err == nil:
-		case slices.Contains(kept, path) || !strings.Contains(said, "recovery dropped"):
+		case slices.Contains(kept, path) || !isExplained:
 			n.t.Fatalf("%s: %v\n%s", path, err, said)
 		default:
 			n.dropped = append(n.dropped, path)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/review/configdiff"
@@ -41,6 +42,7 @@ func advanceChange(ctx context.Context, run *Run, fingerprint string, foundingDr
 	if err != nil {
 		return err
 	}
+	run.folder.forgetAbandonedStatements(ledger.Config.NetworkID)
 	r := &changeRun{Run: run, fingerprint: fingerprint, ledger: ledger, book: newBookUpdater(run, ledger)}
 	if len(r.plan.Nodes) > 0 { // a new replica needs its peers' addresses to fetch the ledger
 		if err := r.book.update(ctx); err != nil {
@@ -70,6 +72,10 @@ func advanceChange(ctx context.Context, run *Run, fingerprint string, foundingDr
 		if err := r.chooseAndSignChange(ctx, inForce, pending); err != nil {
 			return err
 		}
+	}
+
+	for i, change := range pending { // others may have signed during this run
+		pending[i] = r.folder.withSignatures(change, inForce)
 	}
 
 	// The directory is updated even if a submission fails, because the ledger may have changed in other ways.
@@ -203,7 +209,7 @@ func (r *changeRun) submitSignedChange(ctx context.Context, inForce *signers.Bas
 			awaited = append(awaited, missing...)
 			continue
 		}
-		submitErr = r.desk.Ledger.Submit(ctx, change)
+		submitErr = r.submit(ctx, change)
 		if submitErr == nil {
 			r.user.Say("the change is certified")
 			// The other changes are no longer pending, so their signatures are not awaited.
@@ -212,6 +218,20 @@ func (r *changeRun) submitSignedChange(ctx context.Context, inForce *signers.Bas
 	}
 	r.await(awaited...)
 	return submitErr
+}
+
+// submit submits a change. It also succeeds if another organisation has just submitted the same one.
+func (r *changeRun) submit(ctx context.Context, change *envelope.Envelope) error {
+	err := r.desk.Ledger.Submit(ctx, change)
+	if reason.Of(err) != reason.OutOfSequence {
+		return err
+	}
+	before := r.ledger.Config.Index
+	rereadErr := r.ledger.rereadUntil(ctx, func() bool { return r.ledger.Config.Index > before })
+	if rereadErr == nil && r.ledger.Config.Digest == change.Digest() {
+		return nil
+	}
+	return err
 }
 
 // missingSignatures describes the signatures that a pending change lacks, with one element for each party. A party is

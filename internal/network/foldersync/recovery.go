@@ -2,6 +2,7 @@ package foldersync
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/reading/recoveries"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/internal/text/usererr"
@@ -39,6 +41,8 @@ type RecoveryRequest struct {
 	LeaveOut []string
 	// Rejoin allows a survivor whose newest block differs to move its data aside.
 	Rejoin bool
+	// Abandon has the fingerprints of the finished recoveries that the continued ledger lacks.
+	Abandon []string
 	// Fingerprint chooses the draft to sign. If it is empty, the user is asked when a signature is due.
 	Fingerprint string
 }
@@ -67,6 +71,9 @@ type recoveryRun struct {
 	*Run
 	request RecoveryRequest
 	named   removal // what this organisation agrees to
+
+	past      *past
+	abandoned []*state.Config // the recoveries that the request names
 
 	before  *signers.Basis          // the configuration that the recovery replaces
 	own     *localReplica           // nil unless the directory has a surviving replica
@@ -103,15 +110,19 @@ func advanceRecovery(ctx context.Context, run *Run, request RecoveryRequest, nam
 	if err := r.findBasis(replicas); err != nil {
 		return err
 	}
+	if err := r.abandon(ctx); err != nil {
+		return err
+	}
 	if err := r.publishLock(ctx); err != nil {
 		return err
 	}
-	if later := r.folder.findLaterLock(r.before.Config, r.named.Lost); later != nil {
+	r.past.addFolder(r.folder) // the note of that lock has the ledger's configurations
+	if later := r.findUnspentLaterLock(r.before.Config); later != nil {
 		r.awaitLater(later, replicas)
 		return nil
 	}
 	if err := r.readLocks(); err != nil {
-		return err
+		return cmp.Or(r.checkNoFork(), err) // a restored disk conflicts with its lock in a finished recovery
 	}
 
 	if final := r.findFinal(); final != nil {
@@ -122,6 +133,11 @@ func advanceRecovery(ctx context.Context, run *Run, request RecoveryRequest, nam
 		return r.conclude(final)
 	}
 
+	if r.own != nil { // any other directory learns from the draft which ledger continues
+		if err := r.checkNoFork(); err != nil {
+			return err
+		}
+	}
 	ownDraft, err := r.draftIfDue(ctx)
 	if err != nil {
 		return err
@@ -152,18 +168,25 @@ func (r *recoveryRun) findBasis(replicas []*localReplica) error {
 	if err != nil {
 		return err
 	}
+	known, err := r.readPast(saved.Config, replicas)
+	if err != nil {
+		return err
+	}
 	if r.own != nil {
-		switch later := r.folder.findLaterLock(r.own.inForce, r.named.Lost); {
-		case later == nil:
-			if err := r.named.checkAgainst(r.own.inForce); err != nil {
-				return err
-			}
-		case later.inForce.Replica(r.own.config.NodeID) == nil: // it has left the quorum since
+		later := r.findUnspentLaterLock(r.own.inForce)
+		mismatchErr := r.named.checkAgainst(r.own.inForce)
+		if later == nil && mismatchErr != nil { // the flags may repeat a finished recovery of a later configuration
+			later = r.folder.findLaterLock(r.own.inForce, r.named.Lost, nil)
+		}
+		if later == nil && mismatchErr != nil {
+			return mismatchErr
+		}
+		if later != nil && later.inForce.Replica(r.own.config.NodeID) == nil { // it has left the quorum since
 			r.own = nil
 		}
 	}
 	if r.own == nil {
-		r.before = r.folder.newestProven(saved)
+		r.before = r.folder.newestProven(&signers.Basis{Config: known})
 		return nil
 	}
 	r.before = &signers.Basis{Config: r.own.inForce}
@@ -401,6 +424,9 @@ func (r *recoveryRun) dueKeys(p *proposal) KeyList {
 }
 
 func (r *recoveryRun) sign(ctx context.Context, p *proposal) error {
+	if err := r.checkNoFork(); err != nil {
+		return err
+	}
 	if err := r.signWith(ctx, r.dueKeys(p), r.before, p.statement); err != nil {
 		return err
 	}

@@ -41,8 +41,9 @@ type laterLock struct {
 	inForce *state.Config
 }
 
-// findLaterLock returns the later lock with the newest block, or nil. It ignores the locks of lost replicas.
-func (f *SharedFolder) findLaterLock(known *state.Config, lost []string) *laterLock {
+// findLaterLock returns the later lock with the newest block, or nil. It ignores the locks of lost replicas, and
+// those that one of the finished recoveries has spent.
+func (f *SharedFolder) findLaterLock(known *state.Config, lost []string, finished []*state.Config) *laterLock {
 	var newest *laterLock
 	for _, file := range f.recoveryFiles {
 		inForce := provenSuccessor(known, file.note().Configurations)
@@ -50,7 +51,7 @@ func (f *SharedFolder) findLaterLock(known *state.Config, lost []string) *laterL
 			continue
 		}
 		lock, err := verifyLock(file.statement, inForce)
-		if err != nil || slices.Contains(lost, lock.GetNodeId()) {
+		if err != nil || slices.Contains(lost, lock.GetNodeId()) || isSpent(lock.RecoveryLock, finished) {
 			continue
 		}
 		if newest == nil || lock.GetHead().GetHeight() > newest.GetHead().GetHeight() {
@@ -60,14 +61,15 @@ func (f *SharedFolder) findLaterLock(known *state.Config, lost []string) *laterL
 	return newest
 }
 
+// findUnspentLaterLock returns a later lock that a replica offers now, or nil.
+func (r *recoveryRun) findUnspentLaterLock(known *state.Config) *laterLock {
+	return r.folder.findLaterLock(known, r.named.Lost, r.past.recoveries())
+}
+
 // provenSuccessor returns the newest configuration of an encoded history, or nil unless that one follows known.
 func provenSuccessor(known *state.Config, encoded []byte) *state.Config {
-	parsed, err := governance.Parse(encoded)
-	if err != nil {
-		return nil
-	}
-	history, err := governance.VerifyFrom(parsed, known.NetworkID)
-	if err != nil {
+	history := verifyHistory(encoded, known.NetworkID)
+	if history == nil {
 		return nil
 	}
 	earlier := history.Configurations[:len(history.Configurations)-1]
@@ -92,13 +94,13 @@ func (r *recoveryRun) awaitLater(later *laterLock, replicas []*localReplica) {
 }
 
 // adviseOnEarlierLocks names the awaited survivors of which the folder has a lock from before the configuration in
-// force. Such a lock may also remain from an earlier recovery, so only the replica's owner knows.
+// force. Such a lock may also remain from an unfinished recovery, so only the replica's owner knows.
 func (r *recoveryRun) adviseOnEarlierLocks(missing []string) {
 	var earlier []string
 	for _, file := range r.folder.recoveryFiles {
 		lock, err := state.ParseRecoveryLock(file.statement)
 		isAwaited := err == nil && slices.Contains(missing, lock.GetNodeId())
-		if isAwaited && lock.GetHead().GetHeight() < r.before.Config.Height {
+		if isAwaited && !isSpent(lock, r.past.recoveries()) && lock.GetHead().GetHeight() < r.before.Config.Height {
 			earlier = append(earlier, lock.GetNodeId())
 		}
 	}

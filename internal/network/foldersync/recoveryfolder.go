@@ -184,7 +184,7 @@ func (f *SharedFolder) hasLockSince(config *state.Config) bool {
 			return true
 		}
 	}
-	return f.findLaterLock(config, nil) != nil
+	return f.findLaterLock(config, nil, nil) != nil
 }
 
 // conflictOf describes why two locks of one replica cannot be an older and a newer one. Otherwise it returns "".

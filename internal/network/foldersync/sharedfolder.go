@@ -27,7 +27,7 @@ const (
 )
 
 // A SharedFolder is the folder through which organisations exchange files (docs/adr/0051). It has the files that were
-// there when it was read, and those that this run has published.
+// there when it was opened, or when this run last published one.
 //
 // Anyone may have written to the folder, so files are known by their content and never by their names. Messages do not
 // quote a rejected file, which could spell out a fingerprint.
@@ -173,12 +173,22 @@ func (f *SharedFolder) addByKind(file sharedFile, firstLine []byte) addOutcome {
 
 // publish writes content to a new file atomically. It writes nothing if the folder has that content already, or if a
 // reader of the folder would reject it.
+//
+// It then reads the files that have arrived during this run. Of organisations that act at the same moment, the last
+// one to publish therefore sees the files of all.
 func (f *SharedFolder) publish(name string, content []byte) error {
 	outcome := f.add(name, content)
 	if outcome != fileAdded {
 		return nil
 	}
-	return f.storage.Create(name, content)
+	if err := f.storage.Create(name, content); err != nil {
+		return err
+	}
+	return f.storage.Read(maxSharedFileBytes, maxSharedFolderBytes, func(name string, content []byte, readable bool) {
+		if readable {
+			f.add(name, content)
+		}
+	})
 }
 
 // publishSigned is like publish for a signed statement.
@@ -264,6 +274,20 @@ func (f *SharedFolder) pendingChanges(inForce *signers.Basis) []*envelope.Envelo
 		pending = mergeChange(pending, file.statement)
 	}
 	return pending
+}
+
+// withSignatures returns a pending change with the signatures of all its valid copies.
+func (f *SharedFolder) withSignatures(change *envelope.Envelope, inForce *signers.Basis) *envelope.Envelope {
+	merged := []*envelope.Envelope{change}
+	for _, file := range f.configurations {
+		if file.statement.Digest() != change.Digest() {
+			continue
+		}
+		if _, err := inForce.Parties(file.statement); err == nil {
+			merged = mergeChange(merged, file.statement)
+		}
+	}
+	return merged[0]
 }
 
 // mergeChange adds the signatures of change to its copy in list, or appends change if list has no copy. If the
