@@ -102,6 +102,8 @@ var simulatedCases = []string{
 	// The files of a finished recovery blocked the next one.
 	"13 raft second-disaster:authority,university,new",
 	"15 raft second-disaster:authority,university,old change-in-folder:institute",
+	// A new node had the id of one that was registered after the abandoned recovery.
+	"17 raft second-disaster:authority,operator,old/idle replace-machine:authority",
 	// Each signer waited for the others, and none submitted the change.
 	"16 raft change-in-folder:institute/together",
 	// These have the other procedures and faults.

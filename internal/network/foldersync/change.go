@@ -42,7 +42,6 @@ func advanceChange(ctx context.Context, run *Run, fingerprint string, foundingDr
 	if err != nil {
 		return err
 	}
-	run.folder.forgetAbandonedStatements(ledger.Config.NetworkID)
 	r := &changeRun{Run: run, fingerprint: fingerprint, ledger: ledger, book: newBookUpdater(run, ledger)}
 	if len(r.plan.Nodes) > 0 { // a new replica needs its peers' addresses to fetch the ledger
 		if err := r.book.update(ctx); err != nil {

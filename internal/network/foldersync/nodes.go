@@ -40,6 +40,7 @@ type nodeRun struct {
 // advanceNodes signs and submits the registrations and revocations that are due, and awaits what the plan still needs.
 func advanceNodes(ctx context.Context, run *Run, ledger *ledgerView) error {
 	r := &nodeRun{Run: run, ledger: ledger}
+	r.folder.forgetAbandonedStatements(ledger.Config.NetworkID)
 	registrations, err := r.dueRegistrations()
 	if err != nil {
 		return err
