@@ -23,7 +23,7 @@ var (
 		// What a statement permits, and whether it is submitted.
 		"predecessor", "successor", "policy", "require", "of", "quorum", "limit", "readers", "observer",
 		"notified-body", "organisations", "keep-all", "keep-node", "leave-out", "without", "replaces", "draft",
-		"remove-notified-body", "remove-observer", "remove-organisation", "remove-replica", "lost",
+		"remove-notified-body", "remove-observer", "remove-organisation", "remove-replica", "lost", "abandon",
 	}
 	// statementTimes are limits only in a command that drafts a statement. In a query they merely select.
 	statementTimes = []string{"from", "until", "at", "before", "last-intact"}
