@@ -156,7 +156,7 @@ func (b *Bundle) MayBeOld(v signature.Verifier, c *tlog.Certificate) string {
 		return why
 	}
 	return what + ": it may be older than the configuration in force; update it (\"lacre trust update\") and verify again; " +
-		"if that changes nothing, the certificate is forged"
+		"if that changes nothing, the certificate is forged, or a recovery has abandoned its signers"
 }
 
 // unknownSigners returns the signers that the policy does not know. The second result is false if a known signer's

@@ -22,10 +22,15 @@ import (
 
 const recoveryGuide = "docs/operate/incidents.md#recovery-by-root-keys"
 
-// unfinishedSync adds a notice if the last "lacre network sync" was waiting for something.
+// unfinishedSync adds notices for what "lacre network sync" has left to do.
 func (x *examination) unfinishedSync() {
 	if x.book.dir == "" {
 		return
+	}
+	if lastsync.HasDropped(x.book.dir) {
+		x.add(networkNode, "dropped", Notice, "visit each meter that reports a contradiction (docs/operate/incidents.md"+
+			"#meters-after-a-recovery); then delete "+shell.Quoted(lastsync.DroppedPath(x.book.dir)),
+			"a recovery has dropped a configuration, or a fully signed change: meters that knew it will stop")
 	}
 	run, err := lastsync.Read(x.book.dir)
 	switch {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/trust"
+	"github.com/lacre-metrology/lacre/internal/settings/lastsync"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -60,6 +61,11 @@ Restart a feeder or a mirror.`,
 			result, err := replaceTrust(args[0], bundle)
 			if err != nil {
 				return err
+			}
+			if slices.Contains(result.Replaced, filepath.Join(args[0], founding.TrustFile)) {
+				if err := lastsync.MarkDropped(args[0]); err != nil {
+					return err
+				}
 			}
 			return a.Print(result, result.String())
 		},

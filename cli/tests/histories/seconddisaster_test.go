@@ -63,6 +63,10 @@ func (n *network) sufferSecondDisaster(args []string) {
 		n.startRestored(m, r, restoreLine)
 	}
 	n.checkReceiptsAfterLoss(kept, beforeLoss)
+	said, _ := n.run(n.dir, "lacre status --network "+n.machine("operator").dir(), "") // the exit code may be any
+	if strings.Contains(said, "meters that knew it will stop") != isOld {
+		n.t.Fatalf("the backups predate the recovery: %t, but status says:\n%s", isOld, said)
+	}
 	if isOld {
 		n.visitMeters()
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/reading/recoveries"
+	"github.com/lacre-metrology/lacre/internal/settings/lastsync"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/internal/text/usererr"
 	"github.com/lacre-metrology/lacre/operate/batch"
@@ -515,6 +516,11 @@ func (r *recoveryRun) conclude(final *finalCopy) error {
 	stored := &storedRecovery{
 		Removal: r.named,
 		Rejoins: !bytes.Equal(own.GetHeader(), final.config.GetRecovery().GetHeader()),
+	}
+	if r.dropsConfiguration() {
+		if err := lastsync.MarkDropped(r.dir.path); err != nil {
+			return err
+		}
 	}
 	// The copy is stored before it is published, so that a crash cannot lead to a second, different one.
 	if err := r.dir.storeRecovery(stored, final); err != nil {

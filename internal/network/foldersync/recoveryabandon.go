@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -204,6 +205,19 @@ func (r *recoveryRun) checkNoFork() error {
 	return remedy.With(err, "if there is none, all add "+strings.Join(flags, " ")+" to give up everything since. "+
 		"Meters that followed that recovery then stop until each is visited "+
 		"(docs/operate/incidents.md#every-backup-predates-a-recovery)")
+}
+
+// dropsConfiguration reports whether a recovery from r.before gives up a configuration that meters may know: an
+// abandoned recovery, a certified successor, or a fully signed change, which may have been certified.
+func (r *recoveryRun) dropsConfiguration() bool {
+	for _, known := range r.past.configs {
+		isNext := bytes.Equal(known.Message.GetHeader().GetPredecessor(), r.before.Config.Digest.Bytes())
+		if isNext && !isRecovery(known) {
+			return true
+		}
+	}
+	isSigned := func(change *envelope.Envelope) bool { return len(missingSignatures(r.before, change)) == 0 }
+	return len(r.abandoned) > 0 || slices.ContainsFunc(r.folder.pendingChanges(r.before), isSigned)
 }
 
 // canApply reports whether a finished recovery has the lock that the organisation's survivor has now.

@@ -1,7 +1,7 @@
-// Package lastsync keeps what the last "lacre network sync" in an organisation's directory was waiting for, so that
-// "lacre status" can name unfinished work without the shared folder.
+// Package lastsync keeps what "lacre network sync" has left to do in an organisation's directory, so that "lacre
+// status" can name unfinished work without the shared folder.
 //
-// Invariant: the record is only a reminder. No procedure reads it.
+// Invariant: its files are only reminders. No procedure reads them.
 package lastsync
 
 import (
