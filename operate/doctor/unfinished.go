@@ -43,7 +43,8 @@ func (x *examination) unfinishedSync() {
 			command += " --lost " + shell.Quoted(strings.Join(run.Lost, ","))
 		}
 		x.add(networkNode, "unfinished", Notice, "run `"+command+"`, with --key if it asks for a signature",
-			"the last sync, at %s, was waiting for %s", run.At.UTC().Format(time.RFC3339), strings.Join(run.Awaited, "; "))
+			"the last sync, at %s, was waiting for %s",
+			run.At.UTC().Format(time.RFC3339), strings.Join(run.Awaited, "; "))
 	}
 }
 
@@ -87,7 +88,7 @@ func (x *examination) unfinishedRecovery(contacts []*contact) (_ health.Cause, f
 	uncertified := x.answered == 0 || x.lacksQuorum()
 	for _, n := range x.nodes {
 		if uncertified && n.awaitsRecovery() {
-			cause.Found = "a recovery is unfinished: " + n.ID + " has published its lock, but has not applied the recovery"
+			cause.Found = "a recovery is unfinished: " + n.ID + " has published its lock, and is stopped"
 			cause.Remedy = "repeat `lacre network sync` with --lost until it prints what to start, and keep the lost " +
 				"replicas off; if the recovery was abandoned, " + x.startRemedy(n.Role, n.ID) + "; see " + recoveryGuide
 			return cause, true

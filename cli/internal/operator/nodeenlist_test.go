@@ -3,7 +3,6 @@
 package operator
 
 import (
-	"io"
 	"strings"
 	"testing"
 
@@ -24,7 +23,7 @@ func TestAGatewayIsRevokedAtATerminalOnlyAfterYes(t *testing.T) {
 		role, typed string
 		want        bool
 	}{{"gateway", "\n", false}, {"gateway", "no\n", false}, {"gateway", "yes\n", true}, {"endorser", "", true}} {
-		if _, err := io.WriteString(keyboard, c.typed); err != nil {
+		if _, err := keyboard.WriteString(c.typed); err != nil {
 			t.Fatal(err)
 		}
 		var said strings.Builder

@@ -108,9 +108,7 @@ func submit(ctx context.Context, a *base.App, desk *drafting.Desk, b batch.Batch
 	if err := a.PrintFolded(s, text); err != nil {
 		return err
 	}
-	if b[0].PayloadType == record.TypeNetworkConfig {
-		a.Say("%s", lastbackup.Advice)
-	}
+	adviseBackup(a, b[0])
 	if b[0].PayloadType == record.TypeApproval && a.Brief() {
 		a.Say("next: if the endorsers do not have the module yet, the network's operator runs\n" +
 			"  lacre module install MODULE")
@@ -134,4 +132,11 @@ func submitMany(ctx context.Context, a *base.App, desk *drafting.Desk, b batch.B
 	}
 	fmt.Fprintf(&text, "all %d statements are on the ledger\n", len(placed))
 	return a.Print(placed, text.String())
+}
+
+// adviseBackup asks for a backup if a statement that was recorded is a configuration.
+func adviseBackup(a *base.App, recorded *envelope.Envelope) {
+	if recorded.PayloadType == record.TypeNetworkConfig {
+		a.Say("%s", lastbackup.Advice)
+	}
 }

@@ -68,7 +68,8 @@ func (r *runbook) signTogether(machines []*machine, line string) (left []*machin
 	said, err := r.attempt(machines[0], line)
 	r.atPrompt = nil
 	mustRejoin := strings.Contains(said, "not applied") // the caller repeats that command
-	if err != nil && !mustRejoin {                      // not Fatalf, because a process's prompt is answered in another goroutine
+	if err != nil && !mustRejoin {
+		// Not Fatalf, because a process's prompt is answered in another goroutine.
 		r.t.Errorf("at the %s: %s\n%v\n%s", machines[0].name, line, err, said)
 	}
 	return left

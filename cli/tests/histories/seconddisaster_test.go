@@ -102,7 +102,8 @@ func (r *runbook) lockAfterRecovery(line string, isOld bool) (flags string) {
 		said, err := locking.try(m, line)
 		advice := abandonAdvice.FindStringSubmatch(strings.Join(strings.Fields(said), " "))
 		if (err != nil) != isOld || (advice != nil) != isOld {
-			r.t.Fatalf("the backup of the %s predates the recovery: %t, but it was told: %v\n%s", m.name, isOld, err, said)
+			r.t.Fatalf("the backup of the %s predates the recovery: %t, but it was told: %v\n%s",
+				m.name, isOld, err, said)
 		}
 		if isOld {
 			flags = advice[1]

@@ -72,8 +72,8 @@ func (s *saver) decideOnPrevious() {
 		}
 		s.next.KeepsPrevious = true
 		s.notes = append(s.notes, fmt.Sprintf("this backup does not extend the earlier ledger of %s, or cannot be "+
-			"compared with it, so the earlier backup is kept in %s; it may have the only copy of blocks that a recovery "+
-			"dropped", e.Node, keptDir(s.previous.dir)))
+			"compared with it, so the earlier backup is kept in %s; it may have the only copy of blocks that a "+
+			"recovery dropped", e.Node, keptDir(s.previous.dir)))
 		return
 	}
 }
