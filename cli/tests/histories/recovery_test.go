@@ -32,7 +32,7 @@ func (n *network) recoverByRootKeys(args []string) {
 	r.block()
 	adding := r.next()
 	r.lines(adding...)
-	if hasFault {
+	if hasFault || r.disorder {
 		r.repeatWhileAwaited(adding[0])
 	}
 	r.rest()
@@ -40,7 +40,7 @@ func (n *network) recoverByRootKeys(args []string) {
 }
 
 // repeatWhileAwaited ends the fault, and has every organisation repeat a sync until none of them awaits another. A
-// fault can keep one new replica out of the first draft, so that the runbook's signatures are too few.
+// fault or a late file can keep one new replica out of the first draft, so that the runbook's signatures are too few.
 func (r *runbook) repeatWhileAwaited(sync string) {
 	r.endFault()
 	r.until("no organisation awaits another", func() error {
