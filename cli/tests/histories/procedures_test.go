@@ -141,6 +141,9 @@ func (n *network) addOrganisation(args []string) {
 		n.signers(parts, []string{"institute", "operator", "university"}), " --encrypt", "")
 	n.machines = append(n.machines, m)
 	r.rest()
+	if n.trouble.awaiting { // the repeated commands still need the root key on the machine
+		n.endFault()
+	}
 	n.lockAway(m)
 }
 
