@@ -142,7 +142,7 @@ func checkDropped(t *testing.T, trusted *trust.Bundle, mayBeOld bool, file []byt
 	if !bytes.HasPrefix(file, []byte(tlog.ProofHeader)) {
 		_, report = verifier.Bundle(file)
 	}
-	if report.BeyondEpoch() != beyond || strings.Contains(report.Conclusion, "recovery") != beyond {
+	if report.BeyondEpoch() != beyond || strings.Contains(report.Conclusion, "a recovery dropped") != beyond {
 		t.Errorf("want BeyondEpoch %v:\n%s", beyond, report.String())
 	}
 	if report.Verdict == receipt.Verified {
