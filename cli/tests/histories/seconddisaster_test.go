@@ -124,4 +124,7 @@ func (n *network) visitMeters() {
 	}
 	n.sh(n.dir, "cp %s/trust meter; rm -f meter/configurations", m.dir())
 	n.giveMeterTheGatewayOf(m)
+	for _, m := range n.machines {
+		n.sh(m.dir(), "rm -f dropped-configuration") // as the notice advises, once the meters work again
+	}
 }
