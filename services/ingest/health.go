@@ -47,7 +47,7 @@ type endorserHealth struct {
 	serve     func(enough, certification bool)
 	diskTime  func(perBlock time.Duration) // called after each poll of the replicas; may be nil
 	stalled   atomic.Bool                  // at least half of the answering replicas report no certification
-	streak    int                          // number of consecutive polls that disagreed with the current verdict (stalled)
+	streak    int                          // consecutive polls that disagreed with the current verdict (stalled)
 	answered  atomic.Int64                 // replicas that answered the last poll
 	enough    bool                         // whether there are enough endorsers, as last passed to serve
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Starts Docker before the machine has LACRE_ADDRESS, as at a boot with slow DHCP or a VPN. With
-# deploy/container/lacre.sysctl, a node must then be reachable as soon as the address exists. The script runs a separate
-# Docker daemon in private namespaces, and needs root, dockerd, iproute2, iptables and procps.
+# deploy/container/lacre.sysctl, a node must then be reachable as soon as the address exists. The script runs a
+# separate Docker daemon in private namespaces, and needs root, dockerd, iproute2, iptables and procps.
 #
 #   testbed/drills/compose-boot.sh DIR [TAG, default latest]    # the arguments of compose.sh
 set -euo pipefail

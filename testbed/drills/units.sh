@@ -192,7 +192,8 @@ for unit in "${units[@]}"; do soon shows "$unit" Result success; soon shows "$un
 
 say "8a. the replica waits for the clock, but not for ever"
 inside systemd-analyze verify --man=no /etc/systemd/system/lacre-clock.service
-inside systemd-analyze security --offline=true --threshold=15 --no-pager /etc/systemd/system/lacre-clock.service | tail -n 1
+inside systemd-analyze security --offline=true --threshold=15 --no-pager /etc/systemd/system/lacre-clock.service |
+  tail -n 1
 # The kernel's clock is the host's, so this wrapper replaces the verdict in the real program's answer.
 inside install -m 0755 /dev/stdin /usr/local/bin/timedatectl <<'WRAPPER'
 #!/bin/sh

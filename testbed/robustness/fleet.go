@@ -119,7 +119,8 @@ const diskBytes = 32 << 20
 // with this process.
 func (f *fleet) mount(dir string) error {
 	script := fmt.Sprintf(`mkdir "$0" && mount -t tmpfs -o size=%d,mode=700 none "$0" && echo && exec cat`, diskBytes)
-	command := exec.Command("unshare", "--map-root-user", "--mount", "sh", "-c", script, dir) //nolint:gosec,noctx // our own directory.
+	//nolint:gosec,noctx // our own directory.
+	command := exec.Command("unshare", "--map-root-user", "--mount", "sh", "-c", script, dir)
 	var stderr bytes.Buffer
 	command.Stderr = &stderr
 	input, inputErr := command.StdinPipe()

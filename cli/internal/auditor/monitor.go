@@ -344,8 +344,8 @@ func (r *monitorRun) printFirstPoll(a *base.App, m *monitor.Monitor, found []mon
 	return a.PrintSummary(s)
 }
 
-// report prints a poll's findings. If the monitor also serves metrics, a fault of stdout stops it only once the backlog
-// is full.
+// report prints a poll's findings. If the monitor also serves metrics, a fault of stdout stops it only once the
+// backlog is full.
 func (r *monitorRun) report(ctx context.Context, a *base.App, found []monitor.Finding) error {
 	lines, err := findingLines(found, a.JSON)
 	if err != nil {

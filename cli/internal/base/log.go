@@ -20,7 +20,7 @@ func (a *App) QueueErr() {
 	}
 }
 
-// QueueOut is like QueueErr for stdout. Lines may then be dropped, so use it only if they are not the command's result.
+// QueueOut is like QueueErr for stdout. Lines may then be dropped, so use it only if they are not the result.
 func (a *App) QueueOut() {
 	if !screen.Of(a.Out).Terminal {
 		a.Out = logqueue.To(a.Out)

@@ -206,7 +206,7 @@ func (d *decisions) check(n *network, m *machine, want bool) {
 
 // checkReceiptsAfterLoss checks that the ledger has the record of each kept receipt. The holder of any other receipt
 // from before the loss must either find it there too, or be told that a recovery may have dropped it. The keys of an
-// abandoned recovery are in no trust bundle, so the holder of one of its receipts is told that the signers are unknown.
+// abandoned recovery are in no trust bundle, so the signers of its receipts are reported as unknown.
 //
 // A process for each of a thousand receipts would take minutes, during which the meter adds more. With real processes,
 // only every twentieth kept receipt therefore gets a command. The verify method looks up the records of all.

@@ -139,8 +139,8 @@ func (p *past) recoveries() []*state.Config {
 	return slices.DeleteFunc(all, func(c *state.Config) bool { return !isRecovery(c) })
 }
 
-// supersederOf returns the first of candidates that is a later recovery whose ledger lacks earlier, or nil. The signers
-// of that recovery have abandoned earlier.
+// supersederOf returns the first of candidates that is a later recovery whose ledger lacks earlier, or nil. The
+// signers of that recovery have abandoned earlier.
 func (p *past) supersederOf(earlier *state.Config, candidates []*state.Config) *state.Config {
 	for _, later := range candidates {
 		if isRecovery(later) && issuedAt(later) > issuedAt(earlier) && p.lacks(later, earlier) {

@@ -287,7 +287,7 @@ func versionSubjects(meter *statev1.Meter) []string {
 }
 
 // readMeters returns the recorded statements on the subjects of each meter, by ID.
-func readMeters(ctx context.Context, history History, meters map[string][]string) (map[string][]receipt.Stated, error) {
+func readMeters(ctx context.Context, read History, meters map[string][]string) (map[string][]receipt.Stated, error) {
 	owners := make(map[string]string) // the meters, by subject
 	for id, subjects := range meters {
 		for _, subject := range subjects {
@@ -295,7 +295,7 @@ func readMeters(ctx context.Context, history History, meters map[string][]string
 		}
 	}
 	subjects := slices.Sorted(maps.Keys(owners))
-	stated, err := history(ctx, subjects)
+	stated, err := read(ctx, subjects)
 	if err != nil {
 		return nil, err
 	}

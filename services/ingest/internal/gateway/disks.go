@@ -1,7 +1,7 @@
 package gateway
 
-// This file makes allowance for the replicas' disks (ADR 74). A round that waits for slow disks does not get quicker if
-// it is smaller or is repeated, so that wait must neither shrink the window nor end the round.
+// This file makes allowance for the replicas' disks (ADR 74). A round that waits for slow disks does not get quicker
+// if it is smaller or is repeated, so that wait must neither shrink the window nor end the round.
 
 import (
 	"context"

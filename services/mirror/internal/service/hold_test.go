@@ -387,7 +387,7 @@ func TestASiteCorrectionAppliesToHeldMeasurementsAfterTheirRelease(t *testing.T)
 	})
 }
 
-// The files in testdata are dumps of the databases that commit 04529bb8 wrote. Their job has not read the last vehicle.
+// The files in testdata are dumps of databases that commit 04529bb8 wrote. Their job has not read the last vehicle.
 func TestUpgradeFromVersion4(t *testing.T) {
 	eachJob(t, func(t *testing.T, w *world, poll string) {
 		s := w.split(t, func() {})

@@ -98,8 +98,8 @@ func (t *transport) RequestPreVote(id hraft.ServerID, target hraft.ServerAddress
 	return t.canvass(func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
 }
 
-// canvass sends a request of an election, and times the answer. A peer with a slow disk can need longer than Timing.RPC
-// to store a vote, so a request that times out is repeated. The peer then answers from what it has stored.
+// canvass sends a request of an election, and times the answer. A peer with a slow disk can need longer than
+// Timing.RPC to store a vote, so a request that times out is repeated. The peer then answers from what it has stored.
 func (t *transport) canvass(request func() error) error {
 	first := time.Now()
 	for {

@@ -11,7 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 )
 
-// hashicorp/raft#697. A deposed leader has entries that nobody else has, and receives a snapshot that contradicts them.
+// hashicorp/raft#697. A deposed leader has entries that nobody else has, and gets a snapshot that contradicts them.
 func TestAFollowerWhoseTailContradictsASnapshotCatchesUp(t *testing.T) {
 	// The others order a no-op and two entries, so the tail ends before, at and after the snapshot.
 	for stale := 1; stale <= 6; stale++ {
