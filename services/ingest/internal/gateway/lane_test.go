@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -157,6 +158,7 @@ func TestLanesLeaveCallsAndMemoryForOtherModules(t *testing.T) {
 				last = s.submit(strconv.Itoa(meter), s.capture(30*time.Second))
 			}
 			<-time.After(3 * time.Second)
+			synctest.Wait() // calls that were cancelled at this instant are counted until their goroutines run
 			mostCalls = max(mostCalls, int64((*s.gateway.contacts.Load())[0].calls.Load()))
 		}
 		if mostCalls > callsPerConnection*3/4 {
