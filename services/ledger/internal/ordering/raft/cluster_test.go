@@ -256,6 +256,7 @@ func (c *cluster) stranger(id string) *transport {
 		c.t.Fatal(err)
 	}
 	tr := newTransport(config, func(string, hraft.RPC) error { return errors.New("no") })
+	tr.links.Serve()
 	c.t.Cleanup(func() { _ = tr.Close() })
 	return tr
 }

@@ -143,6 +143,7 @@ func open(ctx context.Context, config Config, seams seams) (_ *Engine, err error
 		committed: e.news.announce}
 	ready := make(chan struct{}) // messages wait until e.raft is set
 	network := e.connect(seams, guarded, ready)
+	e.transport.links.Serve()
 	e.raft, err = e.start(cached, stableLog{guarded}, snapshots, network)
 	guarded.running.Store(err == nil)
 	close(ready)

@@ -23,6 +23,7 @@ func receiver(t testing.TB, c *cluster, id string) (tr *transport, arrived func(
 		t.Fatal(err)
 	}
 	tr = newTransport(config, func(peer string, rpc hraft.RPC) error { return checkRPC(peer, "b", rpc) })
+	tr.links.Serve()
 	var count int
 	asked, done := make(chan chan int), make(chan struct{})
 	go func() {
@@ -248,6 +249,7 @@ func TestR5_OnlyRegisteredReplicasConnect(t *testing.T) {
 			return client
 		}
 		b := newTransport(config, func(string, hraft.RPC) error { return nil })
+		b.links.Serve()
 		defer func() { _ = b.Close() }()
 		return b.AppendEntries("a", "a", heartbeat, new(hraft.AppendEntriesResponse))
 	}

@@ -31,7 +31,7 @@ type transport struct {
 	check  func(peer string, rpc hraft.RPC) error
 	rpcs   chan hraft.RPC
 
-	// These are set before the library starts.
+	// These are set before the first connection is accepted.
 	leaderView leaderView
 	// term returns the library's current term.
 	term    func() uint64
@@ -81,8 +81,8 @@ func (o outgoing) Dial(peer hraft.ServerAddress, timeout time.Duration) (net.Con
 func (o outgoing) Close() error   { return nil } // transport.Close closes the links
 func (o outgoing) Addr() net.Addr { return nodeAddr(o.self) }
 
-// newTransport creates a transport and starts listening. check validates each incoming message, and is called for
-// one message at a time per peer.
+// newTransport creates a transport. check validates each incoming message, and is called for one message at a time
+// per peer. Set the remaining fields before calling links.Serve, because the connections' goroutines read them.
 func newTransport(config Config, check func(peer string, rpc hraft.RPC) error) *transport {
 	t := &transport{
 		config:     config,
@@ -106,7 +106,6 @@ func newTransport(config Config, check func(peer string, rpc hraft.RPC) error) *
 		Timeout:         config.Timing.RPC,
 		Logger:          newLogger(config.Logger),
 	})
-	t.links.Serve()
 	return t
 }
 
