@@ -238,6 +238,64 @@ func testBrokenBackupIsRefused(t *testing.T) {
 	}
 }
 
+// directoryBackup returns a backup of a stopped replica, for a directory that has the given one.
+func (c *cluster) directoryBackup(dataDir string, held *backup.Manifest) io.Reader {
+	c.t.Helper()
+	var stream bytes.Buffer
+	c.must(backup.OfDirectory(c.context(), dataDir, held, &stream))
+	return &stream
+}
+
+func TestABackupIsNotOverwrittenByALedgerThatDoesNotExtendIt(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		stop := func(c *cluster) (dataDir string) {
+			c.same(four...)
+			c.orders(four[0])
+			c.halt(four...)
+			return c.nodes[four[0]].config.DataDir
+		}
+		c, m := running(t)
+		dataDir := stop(c)
+		shorter := t.TempDir()
+		c.must(os.CopyFS(shorter, os.DirFS(dataDir)))
+		dir := t.TempDir()
+		held, err := backup.Receive(dir, nil, c.directoryBackup(dataDir, nil), nil)
+		c.must(err)
+
+		c.start(four...)
+		c.measure(c.leader(four...), m, 2)
+		stop(c)
+		held, err = backup.Receive(dir, held, c.directoryBackup(dataDir, held), nil)
+		c.must(err)
+
+		other, _ := running(t)
+		for i := range 8 {
+			other.register(other.leader(four...), fmt.Sprint("other-", i))
+		}
+		shifted := *held
+		shifted.TailBytes++
+		for _, test := range []struct {
+			name, from, to string
+			held           *backup.Manifest
+			want           string
+		}{
+			{"another layout", dataDir, dir, &shifted, "other positions"},
+			{"a shorter ledger", shorter, dir, held, "ends with block"},
+			{"another history", stop(other), dir, held, "has header"},
+			{"into a replica", shorter, dataDir, nil, "data directory of a replica"},
+		} {
+			blocks := verified(t, test.to)
+			_, err := backup.Receive(test.to, test.held, c.directoryBackup(test.from, nil), nil)
+			if err == nil || !strings.Contains(err.Error(), test.want) {
+				t.Errorf("%s: got %v, want an error with %q", test.name, err, test.want)
+			}
+			if got := verified(t, test.to); got != blocks {
+				t.Errorf("%s: %d blocks are left of %d", test.name, got, blocks)
+			}
+		}
+	})
+}
+
 // Who asks for a backup that cannot be made is told why, and what helps.
 func TestABackupThatCannotBeMadeSaysWhy(t *testing.T) {
 	simulate(t, testABackupThatCannotBeMadeSaysWhy)

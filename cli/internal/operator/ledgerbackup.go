@@ -46,6 +46,8 @@ only new data is copied. --ledger is the admin port of a running replica
 (admin.listen in its configuration) or the data directory of a stopped one. A
 running replica keeps running, and needs disk space for a copy of its index. If
 a backup is interrupted, the previous one stays intact; run the command again.
+The command refuses a ledger that lacks a block of the previous backup, as it
+may after a recovery. Keep that backup, and give a new directory.
 
 A backup can be read like a data directory: "lacre audit --ledger DIR" replays
 it, and "lacre ledger verify DIR" re-hashes it. It contains no keys and no
@@ -135,7 +137,7 @@ func findStamps(ctx context.Context, location, ledger, networkID string) (*feede
 	if location != "" {
 		return feeder.OpenTimestamps(ctx, location)
 	}
-	dirs := []string{filepath.Join(ledger, "..", "..", ".."), "/var/lib/lacre", base.DefaultNetworkDir}
+	dirs := []string{networkDirOf(ledger), "/var/lib/lacre", base.DefaultNetworkDir}
 	if dir := os.Getenv(base.NetworkVariable); dir != "" {
 		dirs = append(dirs, dir) // last, because it may be a copy without the feeder
 	}
@@ -147,6 +149,9 @@ func findStamps(ctx context.Context, location, ledger, networkID string) (*feede
 	}
 	return nil, nil
 }
+
+// networkDirOf returns the network's directory that contains a replica's data directory, in the usual layout.
+func networkDirOf(dataDir string) string { return filepath.Join(dataDir, "..", "..", "..") }
 
 // tellBytes periodically prints the number of bytes copied. The total is not known in advance.
 func tellBytes(a *base.App, copied *atomic.Int64) (stop func()) {

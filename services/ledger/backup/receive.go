@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
 	"github.com/lacre-metrology/lacre/services/ledger/replica"
@@ -19,6 +20,7 @@ import (
 // Receive writes a backup stream into a directory that either is empty or contains an earlier backup with the given
 // manifest. An interruption at any point leaves the earlier backup intact: segments only grow, packed segments have
 // separate files, and store.db, which records the valid part of each segment, is replaced atomically at the end.
+// Receive refuses a ledger that lacks a block of the earlier backup, before it changes any segment.
 // progress is called with the number of bytes received, and may be nil.
 func Receive(dir string, held *Manifest, from io.Reader, progress func(bytes int64)) (*Manifest, error) {
 	return receive(dir, held, from, progress, func(string) error { return nil })
@@ -27,12 +29,17 @@ func Receive(dir string, held *Manifest, from io.Reader, progress func(bytes int
 // receive implements Receive. It calls complete with the path of the new store.db, before that replaces the old one.
 func receive(dir string, held *Manifest, from io.Reader, progress func(int64),
 	complete func(db string) error) (*Manifest, error) {
+	if _, err := os.Lstat(filepath.Join(dir, durable.ClaimName)); err == nil {
+		return nil, remedy.With(fmt.Errorf("%s is the data directory of a replica", dir),
+			"write the backup to another directory")
+	}
 	c := replica.Config{DataDir: dir}
 	if err := os.MkdirAll(filepath.Join(c.StoreDir(), "segments"), 0o700); err != nil {
 		return nil, err
 	}
 	fresh := filepath.Join(c.StoreDir(), "store.db.new")
 	var manifest *Manifest
+	mayOverwrite := held == nil
 	in := tar.NewReader(from)
 	for manifest == nil {
 		header, err := in.Next()
@@ -52,10 +59,19 @@ func receive(dir string, held *Manifest, from io.Reader, progress func(int64),
 		}
 		path := fresh
 		if segment > 0 {
+			if !mayOverwrite {
+				return nil, fmt.Errorf("the backup has %s before store.db", header.Name)
+			}
 			path = filepath.Join(c.StoreDir(), filepath.FromSlash(header.Name))
 		}
 		if err := receiveFile(path, header.Size, in, progress); err != nil {
 			return nil, err
+		}
+		if segment == 0 && held != nil {
+			if err := checkContinues(dir, held, fresh); err != nil {
+				return nil, errors.Join(err, os.Remove(fresh))
+			}
+			mayOverwrite = true
 		}
 	}
 	if held != nil && (held.NetworkID != manifest.NetworkID || held.NodeID != manifest.NodeID) {
@@ -66,6 +82,22 @@ func receive(dir string, held *Manifest, from io.Reader, progress func(int64),
 		return nil, err
 	}
 	return manifest, settle(dir, c.StoreDir(), fresh, manifest)
+}
+
+// checkContinues returns an error unless the ledger of a new store.db extends the backup in dir, which may have the
+// only copy of blocks that a recovery dropped.
+func checkContinues(dir string, held *Manifest, db string) error {
+	header, err := digest.Parse(held.Header)
+	if err != nil {
+		return fmt.Errorf("%s in %s: header: %w", ManifestName, dir, err)
+	}
+	err = storage.CheckContinues(db, storage.BackupEnd{Height: held.Height, Header: header, Segment: held.Segments,
+		TailBytes: held.TailBytes})
+	if !errors.Is(err, storage.ErrNotContinued) {
+		return storage.AsReason(err)
+	}
+	return remedy.With(fmt.Errorf("%s was not changed: %w", dir, err), "if the replica is behind, let it catch up. "+
+		"Otherwise, such as after a recovery, keep this backup and write the new one to another directory")
 }
 
 // receiveFile durably writes a file's content. It can overwrite a segment in place, because the existing content is

@@ -337,24 +337,12 @@ type ColdObject struct {
 }
 
 // ColdObjectsIn lists the objects that a copy of store.db refers to. It needs no other file of the store.
-func ColdObjectsIn(path string) (_ []ColdObject, err error) {
-	if err := checkPages(path); err != nil {
-		return nil, err
-	}
-	s := newStore("", Options{})
-	if s.db, err = bbolt.Open(path, 0o600, s.boltOptions(true)); err != nil {
-		return nil, fmt.Errorf("open %s: %w", path, err)
-	}
-	defer func() { err = errors.Join(err, s.Close()) }()
-	var t tip
-	err = view(s.db, func(tx *bbolt.Tx) (err error) {
-		t, err = readTip(tx)
+func ColdObjectsIn(path string) (objects []ColdObject, err error) {
+	err = withCopy(path, func(s *Store, t *tip) (err error) {
+		objects, err = s.coldObjects(t)
 		return err
 	})
-	if err != nil {
-		return nil, err
-	}
-	return s.coldObjects(&t)
+	return objects, err
 }
 
 // coldObjects lists the objects that hold the store's records and raw vectors.
