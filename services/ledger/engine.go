@@ -38,6 +38,7 @@ type notRunning struct{ ordering.Orderer }
 
 func (notRunning) Accepts() bool                            { return false }
 func (notRunning) CheckFiles() error                        { return nil }
+func (notRunning) Probe()                                   {}
 func (notRunning) LogTime() time.Duration                   { return 0 }
 func (notRunning) IsLeader() bool                           { return false }
 func (notRunning) Leader() (string, bool)                   { return "", false }

@@ -189,10 +189,7 @@ type hungEngine struct {
 	released <-chan struct{}
 }
 
-func (e hungEngine) Leader() (string, bool) {
-	<-e.released
-	return e.Orderer.Leader()
-}
+func (e hungEngine) Probe() { <-e.released }
 
 func TestLivezFailsIfTheEngineHangs(t *testing.T) {
 	simulate(t, func(t *testing.T) {

@@ -111,7 +111,7 @@ func (s *Service) livenessProbes() map[string]func() {
 		"store":        func() { _, _ = state.GetConfig(s.ledger.store) }, // an error is not a hang
 		"certificates": func() { s.ledger.collector.Newest() },
 		"submissions":  s.orderer.cutter.Probe,
-		"ordering":     func() { s.orderer.engine.Leader() },
+		"ordering":     func() { s.orderer.engine.get().Probe() },
 	}
 }
 

@@ -78,6 +78,10 @@ type Orderer interface {
 	// CheckFiles returns reason.DataLoss if the engine's log was deleted or replaced since the engine opened it.
 	CheckFiles() error
 
+	// Probe returns promptly unless the engine has a hang that a restart cures. It waits for no other node, and not for
+	// the Applier.
+	Probe()
+
 	// Run supervises the engine until ctx ends or the engine fails. It then stops and closes the engine, so that
 	// the other replicas can continue immediately. It returns nil if ctx ended, and otherwise the cause of the
 	// failure. After reason.DataLoss, the process must not be restarted blindly.

@@ -149,6 +149,9 @@ func (e *Engine) Run(ctx context.Context) error {
 // CheckFiles implements ordering.Orderer.
 func (e *Engine) CheckFiles() error { return e.order.log.checkFile() }
 
+// Probe implements ordering.Orderer. It omits the library, which supervise restarts if it is blocked.
+func (e *Engine) Probe() { e.Leader() }
+
 // Close implements ordering.Orderer. It waits for a decision that is being applied.
 func (e *Engine) Close() error { return e.close() }
 

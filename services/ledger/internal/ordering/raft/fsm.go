@@ -33,6 +33,7 @@ type machine struct {
 	fail      func(error)     // stops the engine; idempotent
 	committed func()          // called when committed entries arrive
 	failed    atomic.Bool
+	busy      atomic.Bool   // the library is in a call that may wait for the Applier
 	delivered atomic.Uint64 // last index that the library delivered
 }
 
@@ -49,6 +50,8 @@ func (m *machine) Apply(log *hraft.Log) any { return m.ApplyBatch([]*hraft.Log{l
 
 // ApplyBatch applies the new entries in logs as one batch.
 func (m *machine) ApplyBatch(logs []*hraft.Log) []any {
+	m.busy.Store(true)
+	defer m.busy.Store(false)
 	m.committed()
 	responses := make([]any, len(logs))
 	refuse := func() []any {
@@ -117,6 +120,8 @@ func (m *machine) verify(entries []ordering.Entry, answers []any) error {
 
 // Snapshot returns a pointer to the current state.
 func (m *machine) Snapshot() (hraft.FSMSnapshot, error) {
+	m.busy.Store(true)
+	defer m.busy.Store(false)
 	if m.failed.Load() {
 		return nil, errNotApplied
 	}
@@ -142,6 +147,8 @@ func (m *machine) Snapshot() (hraft.FSMSnapshot, error) {
 // Restore advances the Applier to a snapshot that a leader sent. A refused snapshot is discarded, so that a later
 // start does not rely on it.
 func (m *machine) Restore(source io.ReadCloser) error {
+	m.busy.Store(true)
+	defer m.busy.Store(false)
 	err := m.restore(source)
 	if err == nil {
 		return nil

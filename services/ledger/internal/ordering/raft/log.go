@@ -51,6 +51,7 @@ type guardedLog struct {
 	appended       func(took time.Duration) // called after each append, once the library runs
 	voted          func()                   // called after each write of term or vote, once the library runs
 
+	writes    atomic.Uint64 // number of completed writes
 	removedTo atomic.Uint64 // the last entry of a log that was removed whole; 0 after the next append (tail.go)
 }
 
@@ -199,6 +200,7 @@ func (g *guardedLog) write(what string, op func() error) error {
 	})
 	defer timer.Stop()
 	err := op()
+	g.writes.Add(1)
 	if err != nil && !errors.Is(err, wal.ErrClosed) {
 		g.fail(fmt.Errorf("raft: %s failed: %w", what, err))
 	}
