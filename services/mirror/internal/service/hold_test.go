@@ -347,43 +347,60 @@ func TestAHoldWaitsForARunningJob(t *testing.T) {
 	})
 }
 
-// The job has read a vehicle within the limit. A correction then moves it to a site with a lower limit.
-func TestASiteCorrectionAppliesToHeldMeasurementsAfterTheirRelease(t *testing.T) {
-	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
-		w := newWorld(t, db, statetest.Options{})
-		queries := recipes(t)
-		w.register("km 41", "a")
-		backup := w.Backup(t)
-		w.Do((*statetest.Network).ReplaceRootKeys)
-		vehicle := w.pass(1, 60, "a")[0]
-		w.start().sync().stop()
-		db.Do(queries["setup"])
-		db.Do("INSERT INTO limits VALUES ('school', 30)")
-		db.Do(queries["poll"])
-		w.Do(func(n *statetest.Network) {
-			meter, err := state.GetMeter(n.Store, "a")
-			w.must(err)
-			p := n.Parameters("a", (n.NowUnix+60)*second)
-			p.Site = &recordv1.Site{Name: "school"}
-			p.NationalTable = "br"
-			p.Parameters = n.MeterRegistration("a", w.meters["a"].Key).GetParameters()
-			right := envelopeAt(n, n.Accept(n.Sign(p, statetest.Body())))
-			c := n.Correction("a", meter.GetRegistrationIndex())
-			c.Parameters = right.Digest().Bytes()
-			n.Accept(n.Sign(c, statetest.Body()))
-		})
-		w.start().sync().stop()
+// holdSiteCorrection lets the job read two vehicles within the limit, of which the backup has one. A correction then
+// moves them to a site with a lower limit, and a recovery drops that correction. It must cause no ticket.
+func (w *world) holdSiteCorrection(t *testing.T, poll string) (kept, held uint64) {
+	w.register("km 41", "a")
+	kept = w.pass(1, 60, "a")[0]
+	backup := w.Backup(t)
+	w.Do((*statetest.Network).ReplaceRootKeys)
+	held = w.pass(1, 60, "a")[0]
+	w.start().sync().stop()
+	w.db.Do(recipes(t)["setup"])
+	w.db.Do("INSERT INTO limits VALUES ('school', 30)")
+	w.db.Do(poll)
+	w.Do(func(n *statetest.Network) {
+		meter, err := state.GetMeter(n.Store, "a")
+		w.must(err)
+		p := n.Parameters("a", (n.NowUnix+60)*second)
+		p.Site = &recordv1.Site{Name: "school"}
+		p.NationalTable = "br"
+		p.Parameters = n.MeterRegistration("a", w.meters["a"].Key).GetParameters()
+		right := envelopeAt(n, n.Accept(n.Sign(p, statetest.Body())))
+		c := n.Correction("a", meter.GetRegistrationIndex())
+		c.Parameters = right.Digest().Bytes()
+		n.Accept(n.Sign(c, statetest.Body()))
+	})
+	w.start().sync().stop()
 
-		w.recoverFrom(t, backup)
-		m := w.start()
-		m.says(isHeld)
-		m.stop()
-		db.Do(queries["poll"])
-		db.Want(openTickets)
-		w.config.ForgedRecoveries = db.Rows("SELECT held_by FROM mirror")
+	w.recoverFrom(t, backup)
+	m := w.start()
+	m.says(isHeld)
+	m.stop()
+	w.db.Do(poll)
+	w.db.Want(openTickets)
+	w.db.Want("SELECT DISTINCT reason FROM objections", "correctionHeld")
+	return kept, held
+}
+
+func TestAHeldSiteCorrectionAppliesAfterTheRelease(t *testing.T) {
+	eachJob(t, func(t *testing.T, w *world, poll string) {
+		kept, held := w.holdSiteCorrection(t, poll)
+		w.config.ForgedRecoveries = w.db.Rows("SELECT held_by FROM mirror")
 		w.start().releases()
-		db.Do(queries["poll"])
-		db.Want(openTickets, lines(vehicle)...)
+		w.db.Do(poll)
+		w.db.Want(openTickets, lines(kept, held)...)
+		w.db.Want("SELECT DISTINCT reason FROM objections", "parametersCorrected")
+	})
+}
+
+func TestADroppedSiteCorrectionCausesNoTicket(t *testing.T) {
+	eachJob(t, func(t *testing.T, w *world, poll string) {
+		w.holdSiteCorrection(t, poll)
+		w.trustLedger()
+		w.start().refuses("a recovery dropped the records from")
+		w.db.Do(poll)
+		w.db.Want(openTickets)
 	})
 }
 

@@ -4,7 +4,11 @@ package store
 // Replaced root keys can forge such a recovery, so a hold raises no objection, and Release undoes it completely. See
 // docs/adr/0079-a-mirror-holds-what-a-recovery-drops.md.
 
-import "context"
+import (
+	"context"
+
+	"github.com/lacre-metrology/lacre/core/receipt"
+)
 
 // A Hold covers the records from one on. The zero Hold covers none.
 type Hold struct {
@@ -45,10 +49,14 @@ func (s *Store) release(ctx context.Context) error {
 		INSERT INTO changes SELECT cursor, kind FROM held_changes; DELETE FROM held_changes`)
 }
 
-// holdChanges takes the held records out of the change feed. Every transaction ends with it.
+// holdChanges takes the held records out of the change feed, and holds their corrections. Every transaction ends with
+// it.
 func (s *Store) holdChanges(ctx context.Context) error {
 	if _, isHeld := s.Held(); !isHeld {
 		return nil
+	}
+	if err := s.holdCorrections(ctx, s.hold.From); err != nil {
+		return err
 	}
 	from := int64(s.hold.From)
 	err := s.exec(ctx, `INSERT INTO held_changes SELECT cursor, kind FROM changes WHERE cursor >= $1
@@ -57,6 +65,26 @@ func (s *Store) holdChanges(ctx context.Context) error {
 		return err
 	}
 	return s.exec(ctx, "DELETE FROM changes WHERE cursor >= $1", from)
+}
+
+// correctionHeld replaces the reason parametersCorrected for a meter with a correction that a recovery drops. Ticket
+// jobs look for that reason outside the change feed, and judge a meter's measurements by the corrected site only once.
+const correctionHeld = "correctionHeld"
+
+// holdCorrections gives the reason correctionHeld to all corrections of a meter that has one from the given record on.
+func (s *Store) holdCorrections(ctx context.Context, from uint64) error {
+	return s.exec(ctx, `UPDATE objections SET reason = $1 WHERE reason = $2
+		AND meter IN (SELECT meter FROM objections WHERE reason = $2 AND statement >= $3)`,
+		correctionHeld, string(receipt.ParametersCorrected), int64(from))
+}
+
+// restoreCorrections undoes holdCorrections. Every transaction begins with it, so only consumers see correctionHeld.
+func (s *Store) restoreCorrections(ctx context.Context) error {
+	if _, isHeld := s.Held(); !isHeld {
+		return nil
+	}
+	return s.exec(ctx, "UPDATE objections SET reason = $1 WHERE reason = $2", string(receipt.ParametersCorrected),
+		correctionHeld)
 }
 
 // awaitConsumers waits for the jobs that have locked their row of the table consumers, and blocks new ones until the

@@ -49,6 +49,9 @@ func (s *Store) Abandon(ctx context.Context, loss Loss) error {
 		if err := s.release(ctx); err != nil {
 			return err
 		}
+		if err := s.holdCorrections(ctx, loss.From); err != nil {
+			return err
+		}
 
 		// The recovery's own record number is taken, and consumers may have passed it.
 		var cursor int64

@@ -263,7 +263,10 @@ func (s *Store) transact(ctx context.Context, write func() error) error {
 	if err := s.exec(ctx, s.dialect.begin); err != nil {
 		return err
 	}
-	err := write()
+	err := s.restoreCorrections(ctx)
+	if err == nil {
+		err = write()
+	}
 	if err == nil {
 		err = s.holdChanges(ctx)
 	}
