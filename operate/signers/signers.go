@@ -11,6 +11,7 @@
 package signers
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -27,6 +28,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/reading/recoveries"
+	"github.com/lacre-metrology/lacre/internal/review/configdiff"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signedfile"
@@ -43,6 +46,8 @@ type Basis struct {
 	AsOf string
 	// Hints, if not nil, is used in the absence of Certified. Its Doubters are always used.
 	Hints *Hints
+
+	history *governance.History // that ends with Config, if it came from a file of configurations
 }
 
 // FromHistory returns the basis from a file of all configurations, which "lacre trust update" writes and
@@ -68,13 +73,32 @@ func FromHistory(file []byte, network digest.Digest) (*Basis, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Basis{Config: verified.InForce()}, nil
+	return &Basis{Config: verified.InForce(), history: verified}, nil
 }
 
 // Supersedes reports whether b is for the same network as the given basis and at least as new.
 func (b *Basis) Supersedes(other *Basis) bool {
 	return b.Config.NetworkID == other.Config.NetworkID &&
 		b.Config.Message.GetHeader().GetSequence() >= other.Config.Message.GetHeader().GetSequence()
+}
+
+// Abandoned returns the recoveries in b's file of configurations that the given recovery would fork from, because it
+// continues a ledger from before them. It returns nil if e is not a recovery of b's network. b may be nil.
+func (b *Basis) Abandoned(e *envelope.Envelope) (abandoned []governance.Configuration) {
+	next, err := configdiff.ConfigurationOf(e)
+	if err != nil || next.GetRecovery() == nil || b == nil || b.history == nil {
+		return nil
+	}
+	isOfNetwork := bytes.Equal(next.GetHeader().GetNetworkId(), b.Config.NetworkID.Bytes())
+	if !isOfNetwork || recoveries.Has(b.history, e.Digest()) {
+		return nil
+	}
+	for _, c := range b.history.Configurations {
+		if c.Message.GetRecovery() != nil && c.Message.GetHeader().GetSequence() >= next.GetHeader().GetSequence() {
+			abandoned = append(abandoned, c)
+		}
+	}
+	return abandoned
 }
 
 // MayBeOld reports whether another configuration may have been in force when the statement was drafted.
@@ -106,7 +130,7 @@ func FromDirectory(dir string) (*Basis, error) {
 		return nil, err
 	}
 	if kept != nil {
-		return &Basis{Config: kept.InForce()}, nil
+		return &Basis{Config: kept.InForce(), history: kept}, nil
 	}
 	b, err := FromGenesis(filepath.Join(dir, founding.GenesisFile))
 	if errors.Is(err, fs.ErrNotExist) {

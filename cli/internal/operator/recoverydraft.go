@@ -122,6 +122,13 @@ func writeRecovery(ctx context.Context, a *base.App, d *recoveryDraft, r *recove
 	if len(d.Keys)+len(d.Programs) == 0 {
 		return b[0], a.CreateFile(d.out, file)
 	}
+	kept, err := signers.FromDirectory(networkDirOf(d.ledger))
+	if err != nil {
+		return nil, err
+	}
+	if err := drafting.CheckNoFork(kept, b[0]); err != nil {
+		return nil, err
+	}
 	basis := &signers.Basis{Config: r.Before}
 	if err := d.Sign(ctx, a, basis, b[0]); err != nil {
 		return nil, err

@@ -182,6 +182,9 @@ func (d *Desk) Review(ctx context.Context, f File, o ReviewOptions) (*Review, er
 // examine notes and checks what the text of a statement does not show.
 func (d *Desk) examine(ctx context.Context, basis *signers.Basis, e *envelope.Envelope, name string,
 	o ReviewOptions) error {
+	if err := d.Authority.checkNoFork(e); err != nil {
+		return err
+	}
 	if m, err := configdiff.ConfigurationOf(e); err != nil {
 		return err
 	} else if m != nil && basis != nil {
