@@ -35,8 +35,9 @@ ARCHS ?= # package architectures (amd64, arm64); empty means this machine's
 SLOWEST := ./cli/tests ./cli/tests/bench ./testbed/demo ./services/ledger ./services/ledger/internal/...
 SLOWEST += ./testbed/attack ./testbed/devnet
 
+CORES := $(shell getconf _NPROCESSORS_ONLN)
 # Many tests wait, so twice as many packages and tests run at once as there are cores. go vet runs in `make lint`.
-AT_ONCE := $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
+AT_ONCE := $(shell echo $$((2 * $(CORES))))
 COMMON_TESTFLAGS := -vet=off -p $(AT_ONCE) -parallel $(AT_ONCE)
 GO_TEST := go test $(COMMON_TESTFLAGS)
 RUN_TIER := go run ./internal/testing/testtier/run

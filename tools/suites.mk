@@ -294,11 +294,13 @@ histories: build ## run the runbooks in HISTORIES (default: 4) random orders fro
 	$(GO_TEST) -count=1 -timeout 0 -parallel $(or $(JOBS),3) -v ./cli/tests/histories -run TestHistories -args \
 		-bin '$(CURDIR)/bin' -cases -histories $(or $(HISTORIES),4) -seed $(or $(SEED),$$RANDOM) -history '$(HISTORY)'
 
+# A simulated history never waits, so two on one core would each need twice the time, and could count as hung.
 .PHONY: simulation
 needs.simulation := openssl
 simulation: ## simulate every pair of runbooks and HISTORIES (default: 100) more histories from SEED, or the one HISTORY
-	$(IN_MEMORY) $(GO_TEST) -count=1 -timeout 0 -v ./cli/tests/histories -run TestSimulation -args -cases -pairs \
-		-procedures 5 -histories $(or $(HISTORIES),100) -seed $(or $(SEED),$$RANDOM$$RANDOM) -history '$(HISTORY)'
+	$(IN_MEMORY) $(GO_TEST) -parallel $(CORES) -count=1 -timeout 0 -v ./cli/tests/histories -run TestSimulation \
+		-args -cases -pairs -procedures 5 -histories $(or $(HISTORIES),100) -seed $(or $(SEED),$$RANDOM$$RANDOM) \
+		-history '$(HISTORY)'
 
 .PHONY: campaigns
 needs.campaigns := spin gcc openssl strace
