@@ -38,6 +38,7 @@ func BenchmarkCheckKey(b *testing.B) {
 		c := makeChecks(b, 1, kind)[0]
 		b.Run(fmt.Sprintf("kind=%v", kind), func(b *testing.B) {
 			benchtest.Loop(b, 1, func() {
+				checkedKeys.valid.Delete(c.Key) // a registered key is new
 				if CheckKey(c.Key) != nil {
 					b.Fatal("refused")
 				}

@@ -4,9 +4,11 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"fmt"
+	"sync"
 
 	"github.com/oasisprotocol/curve25519-voi/curve"
 
+	"github.com/lacre-metrology/lacre/core/cache"
 	"github.com/lacre-metrology/lacre/core/digest"
 )
 
@@ -111,13 +113,13 @@ func (k Key) String() string {
 
 // CheckKey checks that a key may be registered. Ed25519 keys must be the canonical encoding of a point in the
 // prime-order subgroup other than the identity. With such keys, no signature covers a message by accident under
-// ZIP-215 or crypto/ed25519. P-256 keys must be a point on the curve. The check costs about one scalar
-// multiplication; the error is a *KeyError.
+// ZIP-215 or crypto/ed25519. P-256 keys must be a point on the curve. A key's first check costs about one
+// scalar multiplication; the error is a *KeyError.
 func CheckKey(key Key) error {
 	kind := key.Kind()
 	switch kind {
 	case Ed25519, Ed25519ZIP215:
-		return checkEdwards(kind, key.Raw())
+		return checkEdwardsOnce(key)
 	case P256:
 		if _, err := ecdsa.ParseUncompressedPublicKey(elliptic.P256(), key.Raw()); err != nil {
 			return &KeyError{Kind: kind, Reason: "not a point of the curve"}
@@ -125,6 +127,30 @@ func CheckKey(key Key) error {
 		return nil
 	}
 	return &KeyError{Kind: kind, Reason: "unknown kind"}
+}
+
+// checkedKeys is a process-wide cache of the Ed25519 keys that recently passed checkEdwards. Verifying a history checks
+// the same keys for every configuration. The check depends only on the key, so the cache cannot change a result (rule
+// B4).
+var checkedKeys = struct {
+	mu    sync.Mutex // guards valid
+	valid cache.Recent[Key, struct{}]
+}{valid: cache.Recent[Key, struct{}]{Limit: 1024}}
+
+func checkEdwardsOnce(key Key) error {
+	checkedKeys.mu.Lock()
+	_, isValid := checkedKeys.valid.Get(key)
+	checkedKeys.mu.Unlock()
+	if isValid {
+		return nil
+	}
+	if err := checkEdwards(key.Kind(), key.Raw()); err != nil {
+		return err
+	}
+	checkedKeys.mu.Lock()
+	defer checkedKeys.mu.Unlock()
+	checkedKeys.valid.Put(key, struct{}{})
+	return nil
 }
 
 func checkEdwards(kind Kind, raw []byte) error {

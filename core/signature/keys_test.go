@@ -102,6 +102,19 @@ func TestB3_RegistrationRefusesUnsafeKeys(t *testing.T) {
 	}
 }
 
+func TestB4_ARepeatedKeyCheckHasTheSameResult(t *testing.T) {
+	good := mustKey(t, Ed25519, ed25519Signer("repeated").Public().(ed25519.PublicKey))
+	bad := mustKey(t, Ed25519, compress(torsion(t)))
+	for round := range 3 {
+		if err := CheckKey(good); err != nil {
+			t.Errorf("round %d: a good key was refused: %v", round, err)
+		}
+		if CheckKey(bad) == nil {
+			t.Errorf("round %d: a key of small order was accepted", round)
+		}
+	}
+}
+
 // nonCanonical encodes y = p + low, p = 2^255 - 19, low < 19.
 func nonCanonical(low byte) []byte {
 	y := make([]byte, 32)
