@@ -180,3 +180,33 @@ func TestRequirementsHaveALine(t *testing.T) {
 		})
 	}
 }
+
+func TestLimits(t *testing.T) {
+	const (
+		size  = `[2 KiB](../a/a.go "maxBytes")`
+		table = "| Input | Limit |\n|---|---|\n| file | "
+	)
+	cases := map[string]struct{ page, want string }{
+		"good":           {table + size + `, [90 s](../a/a.go "wait") |`, ""},
+		"another value":  {table + `[3 KiB](../a/a.go "maxBytes") |`, "maxBytes of a is 2048, but the page says 3 KiB"},
+		"unknown unit":   {table + `[2 KB](../a/a.go "maxBytes") |`, "the page says 2 KB"},
+		"lost constant":  {table + size + `, [1](../a/a.go "lost") |`, "a declares no constant lost"},
+		"figure as text": {table + size + " and 7 rows |", "a limit of file has no link"},
+		"missing limit":  {table + "none |", "does not state the limit maxBytes of a"},
+	}
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			files := map[string]string{
+				"docs/limits.md": c.page,
+				"a/a.go": "package a\nimport \"" + modulePrefix + "b\"\n" +
+					"const (maxBytes = (b.Half + len(\"\")) << 1; renamed = maxBytes; wait = 3 * time.Minute / 2)\n" +
+					"func read() { userfile.Read(path, int64(renamed)); userfile.Read(path, variable) }",
+				"b/b.go": "package b\nconst Half = 1_024",
+			}
+			got := inRepository(t, files, func() []error { return checkLimits("docs/limits.md", []string{"a/a.go"}) })
+			if (c.want == "") != (got == "") || !strings.Contains(got, c.want) {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+		})
+	}
+}

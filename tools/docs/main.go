@@ -8,6 +8,8 @@
 //   - a test named in one of pagesNamingTests exists, in the package that is named before it;
 //   - docs/welmec.md has a line for each requirement from U2 to D4, once, with a test and with what remains
 //     organisational;
+//   - each figure in docs/reference/limits.md is the value of the constant that it links to, and the page has every
+//     constant with which package userfile is asked to limit a file;
 //   - every rule of the architecture (C1, R0, S1, B1, N1, ...) has a test function that bears its name.
 //
 // It runs in the repository's root and changes nothing.
@@ -57,6 +59,7 @@ func run() error {
 		failures = append(failures, checkNamedTests(name, known)...)
 	}
 	failures = append(failures, checkRequirements("docs/welmec.md")...)
+	failures = append(failures, checkLimits(limitsPage, files)...)
 	if err := errors.Join(failures...); err != nil {
 		return fmt.Errorf("%w\n%d faults in the documentation", err, len(failures))
 	}

@@ -269,10 +269,12 @@ func importFile(file string, options meter.ImportOptions) (*meter.Recording, err
 	return recording, nil
 }
 
+// maxConfigurationBytes limits the .cfg file beside a .dat file.
+const maxConfigurationBytes = 1 << 20
+
 // checkCompanion refuses the data file of a COMTRADE recording. That file looks like a table, but its scales are in
 // the configuration file beside it.
 func checkCompanion(file string) error {
-	const maxConfigurationBytes = 1 << 20
 	extension := filepath.Ext(file)
 	if !strings.EqualFold(extension, ".dat") {
 		return nil
