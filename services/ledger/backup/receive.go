@@ -91,8 +91,8 @@ func checkContinues(dir string, held *Manifest, db string) error {
 	if err != nil {
 		return fmt.Errorf("%s in %s: header: %w", ManifestName, dir, err)
 	}
-	err = storage.CheckContinues(db, storage.BackupEnd{Height: held.Height, Header: header, Segment: held.Segments,
-		TailBytes: held.TailBytes})
+	err = storage.CheckContinues(db, storage.BackupEnd{Dir: filepath.Dir(db), Packed: held.Packed, Height: held.Height,
+		Header: header, Segment: held.Segments, TailBytes: held.TailBytes})
 	if !errors.Is(err, storage.ErrNotContinued) {
 		return storage.AsReason(err)
 	}

@@ -62,10 +62,9 @@ func (s *Store) Backup(ctx context.Context, have Held, give Give) (Copied, error
 		switch {
 		case number <= t.packed:
 			for _, k := range packedKinds {
-				if k == kindRawVector && number <= max(t.cold, t.dropped) || k == kindRecord && number <= t.moved.segments {
-					continue // in cold storage, or expired
+				if t.hasFile(number, k) {
+					err = errors.Join(err, s.copyFile(packedName(number, k), None, give))
 				}
-				err = errors.Join(err, s.copyFile(packedName(number, k), None, give))
 			}
 		case number == t.end.segment:
 			err = s.copyFile(segmentName(number), t.end.offset, give)
@@ -78,6 +77,14 @@ func (s *Store) Backup(ctx context.Context, have Held, give Give) (Copied, error
 	}
 	return Copied{Blocks: t.blocks, Size: t.size, AppliedIndex: t.applied, Segments: t.end.segment, Packed: t.packed,
 		Cold: t.cold, Dropped: t.dropped, ColdRecords: t.moved.segments, TailBytes: t.end.offset}, nil
+}
+
+// hasFile reports whether a packed segment's file of kind k is still in the store: neither in cold storage nor expired.
+func (t *tip) hasFile(segment uint32, k kind) bool {
+	if k == kindRawVector {
+		return segment > max(t.cold, t.dropped)
+	}
+	return segment > t.moved.segments
 }
 
 // copyFile passes a segment's file, or its first size bytes, to the callback.
