@@ -347,6 +347,22 @@ func TestAHoldWaitsForARunningJob(t *testing.T) {
 	})
 }
 
+// correctSite corrects the site of a meter's registration.
+func (w *world) correctSite(id, site string) {
+	w.Do(func(n *statetest.Network) {
+		meter, err := state.GetMeter(n.Store, id)
+		w.must(err)
+		p := n.Parameters(id, (n.NowUnix+60)*second)
+		p.Site = &recordv1.Site{Name: site}
+		p.NationalTable = "br"
+		p.Parameters = n.MeterRegistration(id, w.meters[id].Key).GetParameters()
+		right := envelopeAt(n, n.Accept(n.Sign(p, statetest.Body())))
+		c := n.Correction(id, meter.GetRegistrationIndex())
+		c.Parameters = right.Digest().Bytes()
+		n.Accept(n.Sign(c, statetest.Body()))
+	})
+}
+
 // holdSiteCorrection lets the job read two vehicles within the limit, of which the backup has one. A correction then
 // moves them to a site with a lower limit, and a recovery drops that correction. It must cause no ticket.
 func (w *world) holdSiteCorrection(t *testing.T, poll string) (kept, held uint64) {
@@ -359,18 +375,7 @@ func (w *world) holdSiteCorrection(t *testing.T, poll string) (kept, held uint64
 	w.db.Do(recipes(t)["setup"])
 	w.db.Do("INSERT INTO limits VALUES ('school', 30)")
 	w.db.Do(poll)
-	w.Do(func(n *statetest.Network) {
-		meter, err := state.GetMeter(n.Store, "a")
-		w.must(err)
-		p := n.Parameters("a", (n.NowUnix+60)*second)
-		p.Site = &recordv1.Site{Name: "school"}
-		p.NationalTable = "br"
-		p.Parameters = n.MeterRegistration("a", w.meters["a"].Key).GetParameters()
-		right := envelopeAt(n, n.Accept(n.Sign(p, statetest.Body())))
-		c := n.Correction("a", meter.GetRegistrationIndex())
-		c.Parameters = right.Digest().Bytes()
-		n.Accept(n.Sign(c, statetest.Body()))
-	})
+	w.correctSite("a", "school")
 	w.start().sync().stop()
 
 	w.recoverFrom(t, backup)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 	"github.com/lacre-metrology/lacre/platform/lifecycle"
@@ -39,6 +40,51 @@ func TestC8_DroppedMeasurementsAreContested(t *testing.T) {
 		db.Want("SELECT record FROM dropped_tickets ORDER BY 1", lines(dropped...)...)
 		db.Want("SELECT cursor FROM consumers", lines(kept+1)...) // the header of its block
 	})
+}
+
+// The recovery keeps the vehicle, but drops the statement by which the job has judged it.
+func TestC8_NoTicketStaysOpenOnADroppedStatement(t *testing.T) {
+	for name, c := range map[string]struct {
+		kmh           int64
+		kept, dropped func(*world)
+		reason        string
+	}{
+		"a site correction": {60, func(*world) {}, func(w *world) { w.correctSite("a", "school") }, "correctionDropped"},
+		"a lifted doubt":    {90, func(w *world) { w.doubt("a", "noise") }, (*world).liftDoubt, "meterDoubted"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			eachJob(t, func(t *testing.T, w *world, poll string) {
+				w.register("km 41", "a")
+				w.register("km 41", "b")
+				judged := w.pass(1, c.kmh, "a")[0]
+				other := w.pass(1, 90, "b")[0]
+				c.kept(w)
+				backup := w.Backup(t)
+				c.dropped(w)
+				w.start().sync().stop()
+				w.db.Do(recipes(t)["setup"])
+				w.db.Do("UPDATE limits SET kmh = 30 WHERE site = 'school'")
+				w.db.Do(poll)
+				w.db.Want(openTickets, lines(judged, other)...)
+
+				w.recoverFrom(t, backup)
+				w.start().refuses("a recovery dropped the records from")
+				w.db.Do(poll)
+				w.db.Want(outcomes, "contested|none", "unchallenged|certified")
+				w.db.Want("SELECT record, reason FROM tickets ORDER BY 1", fmt.Sprint(judged, "|", c.reason),
+					fmt.Sprint(other, "|NULL"))
+
+				w.db.Do(recipes(t)["recovered"])
+				w.db.Want("SELECT record FROM tickets ORDER BY 1", lines(judged, other)...)
+				w.db.Want("SELECT site FROM judged_sites") // the correction may be recorded again
+			})
+		})
+	}
+}
+
+// liftDoubt lifts the doubt about the meter "a".
+func (w *world) liftDoubt() {
+	w.Do(func(n *statetest.Network) { n.Accept(n.Sign(n.Doubt(record.SubjectMeter("a")), statetest.Body())) })
 }
 
 func TestC8_ARunningMirrorRestartsForARecovery(t *testing.T) {

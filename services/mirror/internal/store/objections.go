@@ -62,35 +62,48 @@ func without(rows, others []rangeRow) []rangeRow {
 	return rows
 }
 
-// replace replaces the objections to the measurements of a meter or a module, except those that name a single
-// measurement. The argument column is "meter" or "module". It returns the ranges in which an objection was added or
-// lifted.
-func (s *Store) replace(ctx context.Context, column, id string, set *receipt.ObjectionSet) ([]rangeRow, error) {
+// rangesWhere returns the condition for the objections to a meter's or a module's measurements, except those that name
+// a single measurement. The argument column is "meter" or "module".
+func rangesWhere(column string) string { return " WHERE " + column + " = $1 AND NOT " + isSingle }
+
+// storedRanges returns the rows that rangesWhere selects.
+func (s *Store) storedRanges(ctx context.Context, column, id string) (list []rangeRow, err error) {
 	const columns = "SELECT statement, reason, effect, why, from_record, until_record, from_ns, until_ns, "
-	where := " WHERE " + column + " = $1 AND NOT " + isSingle
-	var before, after []rangeRow
-	err := s.each(ctx, columns+"FALSE, 0, 9223372036854775807 FROM objections"+where+" UNION ALL "+
+	where := rangesWhere(column)
+	err = s.each(ctx, columns+"FALSE, 0, 9223372036854775807 FROM objections"+where+" UNION ALL "+
 		columns+"TRUE, period_from_ns, period_until_ns FROM period_objections"+where, []any{id}, func(rows *sql.Rows) error {
 		var r rangeRow
 		err := rows.Scan(&r.statement, &r.reason, &r.effect, &r.why, &r.spans[records].From, &r.spans[records].Until,
 			&r.spans[captures].From, &r.spans[captures].Until, &r.ofPeriod, &r.spans[period].From, &r.spans[period].Until)
-		before = append(before, r)
+		list = append(list, r)
 		return err
 	})
+	return list, err
+}
+
+// rangesOf returns the rows of a set of objections, except those that name a single measurement.
+func (s *Store) rangesOf(set *receipt.ObjectionSet) (list []rangeRow) {
+	for _, r := range set.Ranges {
+		if r.Counters.Empty() {
+			list = append(list, without([]rangeRow{s.rowOf(r)}, list)...)
+		}
+	}
+	return list
+}
+
+// replace replaces the rows that rangesWhere selects. It returns the ranges in which an objection was added or lifted.
+func (s *Store) replace(ctx context.Context, column, id string, set *receipt.ObjectionSet) ([]rangeRow, error) {
+	before, err := s.storedRanges(ctx, column, id)
 	if err != nil {
 		return nil, err
 	}
-	for _, r := range set.Ranges {
-		if r.Counters.Empty() {
-			after = append(after, without([]rangeRow{s.rowOf(r)}, after)...)
-		}
-	}
+	after := s.rangesOf(set)
 	changed := slices.Concat(without(before, after), without(after, before))
 	if len(changed) == 0 {
 		return nil, nil
 	}
 	for _, table := range []string{"objections", "period_objections"} {
-		if err := s.exec(ctx, "DELETE FROM "+table+where, id); err != nil {
+		if err := s.exec(ctx, "DELETE FROM "+table+rangesWhere(column), id); err != nil {
 			return nil, err
 		}
 	}

@@ -3,6 +3,8 @@ package store
 import (
 	"context"
 	"database/sql"
+	"fmt"
+	"slices"
 
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -38,18 +40,15 @@ type Loss struct {
 	Recovery governance.Configuration
 }
 
-// Abandon contests every measurement that a recovery dropped, and announces that in the change feed. The recovered
-// ledger reuses their record numbers, so the database cannot continue: after a success, Abandon and every later Open
-// return a *RefusedError.
+// Abandon contests every measurement that a recovery dropped, or whose use depended on a dropped statement, and
+// announces that in the change feed. The recovered ledger reuses the dropped record numbers, so the database cannot
+// continue: after a success, Abandon and every later Open return a *RefusedError.
 func (s *Store) Abandon(ctx context.Context, loss Loss) error {
 	const why = "a recovery dropped this record from the ledger"
 	recovery := loss.Recovery
 	dropped := receipt.Span{From: int64(loss.From), Until: always.Until}
 	err := s.transact(ctx, func() error {
 		if err := s.release(ctx); err != nil {
-			return err
-		}
-		if err := s.holdCorrections(ctx, loss.From); err != nil {
 			return err
 		}
 
@@ -82,12 +81,83 @@ func (s *Store) Abandon(ctx context.Context, loss Loss) error {
 				return err
 			}
 		}
+
+		if err := s.contestCorrected(ctx, dropped.From, cursor); err != nil {
+			return err
+		}
+		if err := s.restoreLifted(ctx, dropped.From); err != nil {
+			return err
+		}
+		if err := s.holdCorrections(ctx, loss.From); err != nil {
+			return err
+		}
 		return s.exec(ctx, "INSERT INTO changes VALUES ($1, 'statement')", cursor)
 	})
 	if err != nil {
 		return err
 	}
 	return abandonedError(dropped.From)
+}
+
+// contestCorrected contests the kept measurements that a dropped correction left usable. A job may have judged them
+// by the corrected site, and the mirror cannot tell whether it has. statement is the record of the recovery.
+func (s *Store) contestCorrected(ctx context.Context, firstDropped, statement int64) error {
+	return s.exec(ctx, `INSERT INTO objections
+		(statement, meter, reason, effect, why, from_record, until_record, from_ns, until_ns)
+		SELECT DISTINCT CAST($1 AS BIGINT), meter, 'correctionDropped', 'contested',
+			'a recovery dropped a correction of these parameters', 0, CAST($2 AS BIGINT), from_ns, until_ns
+		FROM objections WHERE reason = $3 AND effect = 'caveat' AND statement >= $2`,
+		statement, firstDropped, string(receipt.ParametersCorrected))
+}
+
+// restoreLifted raises again the objections to kept measurements that dropped statements lifted.
+func (s *Store) restoreLifted(ctx context.Context, firstDropped int64) error {
+	for _, kind := range []struct{ column, table string }{{"meter", "parameters"}, {"module", "approvals"}} {
+		ids, err := s.texts(ctx, fmt.Sprintf(`SELECT DISTINCT %[1]s FROM statements
+			WHERE record >= $1 AND %[1]s IN (SELECT %[1]s FROM %[2]s WHERE record < $1)`, kind.column, kind.table),
+			firstDropped)
+		if err != nil {
+			return err
+		}
+		for _, id := range ids {
+			if err := s.restoreLiftedOf(ctx, kind.column, id, firstDropped); err != nil {
+				return fmt.Errorf("restore the objections of %s %s: %w", kind.column, id, err)
+			}
+		}
+	}
+	return nil
+}
+
+// restoreLiftedOf is like restoreLifted for one meter or module. column is as for assess.
+func (s *Store) restoreLiftedOf(ctx context.Context, column, id string, firstDropped int64) error {
+	life, err := s.life(ctx, column, id)
+	if err != nil {
+		return err
+	}
+	life = slices.DeleteFunc(life, func(st receipt.Stated) bool { return int64(st.Index) >= firstDropped })
+	x, err := s.indexOfLife(life)
+	if err != nil {
+		return err
+	}
+	set, err := setOf(x, column, id)
+	if err != nil {
+		return err
+	}
+	stored, err := s.storedRanges(ctx, column, id)
+	if err != nil {
+		return err
+	}
+
+	for _, lifted := range without(s.rangesOf(set), stored) {
+		lifted.spans[records] = lifted.spans[records].And(receipt.Span{Until: firstDropped})
+		if lifted.spans[records].Empty() {
+			continue
+		}
+		if err := s.insertRange(ctx, column, id, lifted); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // checkNotAbandoned returns a *RefusedError if Abandon has marked the database.

@@ -123,12 +123,32 @@ func (s *Store) indexOf(ctx context.Context, column, id string) (*objections.Ind
 	if err != nil {
 		return nil, err
 	}
+	return s.indexOfLife(life)
+}
+
+// indexOfLife is like indexOf for the given statements.
+func (s *Store) indexOfLife(life []receipt.Stated) (*objections.Index, error) {
 	x, err := objections.Of(life)
 	if err != nil {
 		return nil, &RefusedError{err}
 	}
 	x.Equivocations = s.equivocations
 	return x, nil
+}
+
+// setOf returns the objections to the measurements of a meter or a module. column is as for assess.
+func setOf(x *objections.Index, column, id string) (set *receipt.ObjectionSet, err error) {
+	meter, module := id, digest.Zero
+	if column == "module" {
+		meter = ""
+		if module, err = digest.Parse(id); err != nil {
+			return nil, err
+		}
+	}
+	if set, err = x.Set(meter, module); err != nil {
+		return nil, &RefusedError{err}
+	}
+	return set, nil
 }
 
 // assess recomputes the rows of a meter or a module from all statements on it. The argument column is "meter" or
@@ -138,19 +158,15 @@ func (s *Store) assess(ctx context.Context, column, id string) ([]rangeRow, erro
 	if err != nil {
 		return nil, err
 	}
-	meter, module := "", digest.Zero
 	if column == "meter" {
 		delete(s.counted, id)
-		meter, err = id, s.describe(ctx, id, x)
-	} else {
-		module, err = digest.Parse(id)
+		if err := s.describe(ctx, id, x); err != nil {
+			return nil, err
+		}
 	}
+	set, err := setOf(x, column, id)
 	if err != nil {
 		return nil, err
-	}
-	set, err := x.Set(meter, module)
-	if err != nil {
-		return nil, &RefusedError{err}
 	}
 	return s.replace(ctx, column, id, set)
 }
