@@ -108,6 +108,9 @@ func remedyFor(err error) string {
 		answer    = answerOf(err)
 	)
 	switch {
+	case errors.As(err, new(*listingError)):
+		return "use a directory, or a store that implements ListObjectVersions as Amazon S3 does; " +
+			"Google Cloud Storage, for one, has its own form"
 	case errors.Is(err, ErrRetained):
 		return "use a bucket without a default object lock retention, " +
 			"and permit s3:ListBucketVersions, s3:DeleteObject and s3:DeleteObjectVersion"

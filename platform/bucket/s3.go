@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -164,7 +165,7 @@ func (s *s3) eraseVersions(ctx context.Context, key string) (erased int, err err
 	options := minio.ListObjectsOptions{Prefix: key, WithVersions: true, Recursive: true}
 	for v := range s.client.ListObjectsIter(ctx, s.bucket, options) {
 		if v.Err != nil {
-			return 0, failure(v.Err)
+			return 0, listingFailure(v.Err)
 		}
 		if v.Key == key {
 			versions = append(versions, v)
@@ -186,6 +187,26 @@ func (s *s3) eraseVersions(ctx context.Context, key string) (erased int, err err
 		}
 	}
 	return len(versions), ctx.Err()
+}
+
+// A listingError reports that a store does not list versions as Amazon S3 does. It matches ErrRetained, because
+// versions that cannot be listed cannot be erased.
+type listingError struct{ element string }
+
+func (e *listingError) Error() string {
+	return fmt.Sprintf("the store is not compatible: its list of versions has the element %.40q, which that of "+
+		"Amazon S3 lacks, so older versions cannot be found and erased", e.element)
+}
+
+func (e *listingError) Unwrap() error { return ErrRetained }
+
+// listingFailure is like failure for an error from listing versions.
+func listingFailure(err error) error {
+	const prefix = "unrecognized option:" //nolint:misspell // the client's words; it has no type for this error.
+	if element, unknown := strings.CutPrefix(err.Error(), prefix); unknown {
+		return &listingError{element}
+	}
+	return failure(err)
 }
 
 // hasNoVersions reports whether err means that the store does not support or does not allow listing versions. The

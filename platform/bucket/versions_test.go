@@ -3,6 +3,12 @@ package bucket_test
 import (
 	"bytes"
 	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -67,6 +73,57 @@ func TestHiddenVersionsAreErased(t *testing.T) {
 	if left := server.Versions("plates", "piece"); len(left) > 0 {
 		t.Errorf("%d versions are left", len(left))
 	}
+}
+
+// The server behind the proxy keeps versions, and the proxy lists them in other forms than Amazon's.
+func TestAnIncompatibleListOfVersionsIsNamed(t *testing.T) {
+	server := buckettest.New(t)
+	server.Make("plates", buckettest.Enabled, 0)
+	for element, listing := range map[string]string{
+		"Marker":           `<Name>plates</Name><Marker/><Version><Key>piece</Key><Generation>1</Generation></Version>`,
+		"GenerationMarker": `<Name>plates</Name><KeyMarker/><GenerationMarker/><IsTruncated>false</IsTruncated>`,
+		"Contents":         `<Name>plates</Name><Contents><Key>piece</Key></Contents>`,
+	} {
+		s := open(t, server.Location("plates", "endpoint", listingProxy(t, server, listing)))
+		put(t, s, "piece", []byte("x"))
+		if err := s.Erase(t.Context(), "piece"); !errors.Is(err, bucket.ErrRetained) {
+			t.Errorf("%s: Erase returned %v, want ErrRetained", element, err)
+		}
+		err := bucket.Probe(t.Context(), s, true)
+		for _, want := range []string{"list of versions", strconv.Quote(element), "ListObjectVersions"} {
+			if !errors.Is(err, bucket.ErrRetained) || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: Probe returned %v, want ErrRetained with %s", element, err, want)
+			}
+		}
+		if err := bucket.Probe(t.Context(), s, false); err != nil {
+			t.Errorf("%s: without erasure, Probe returned %v", element, err)
+		}
+	}
+}
+
+// listingProxy returns the URL of a proxy for server that answers each request for versions with listing.
+func listingProxy(t *testing.T, server *buckettest.Server, listing string) string {
+	t.Helper()
+	_, query, _ := strings.Cut(server.Location("plates"), "?")
+	parameters, err := url.ParseQuery(query)
+	if err != nil {
+		t.Fatal(err)
+	}
+	endpoint, err := url.Parse(parameters.Get("endpoint"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	proxy := httputil.NewSingleHostReverseProxy(endpoint)
+	front := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("versions") {
+			io.WriteString(w, "<ListBucketResult>"+listing+"</ListBucketResult>")
+			return
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	t.Cleanup(front.Close)
+	proxy.Transport = front.Client().Transport // all test servers have the same certificate
+	return front.URL
 }
 
 // A bucket without versions needs no permission that is about them.
