@@ -37,6 +37,9 @@ type ImportOptions struct {
 	Units []string
 	// Wide makes each column a pair of channels with counts of up to 32 bits; see SplitWide. It needs Scale or Scales.
 	Wide bool
+	// Whole declares that a WAV file is complete although its header states no length, as after writing to a pipe.
+	// A length that the header does state is still checked.
+	Whole bool
 
 	// Comma is the column separator, or 0 to detect it. If it is set and DecimalComma is not, numbers use decimal
 	// points.
@@ -92,9 +95,9 @@ func ImportCSV(r io.Reader, options ImportOptions) ([][]int16, error) {
 // rate. Nothing is resampled. Errors that concern a line are *LineError.
 // testdata/example.csv is an example.
 //
-// A WAV file with 16-bit or 24-bit PCM is recognised by its content. Its samples are counts, and are never scaled
-// automatically. A scale that would round one is an error, and 24 bits need Wide or a scale. The options for
-// separators and times do not apply.
+// A WAV file with integer PCM of up to 32 bits is recognised by its content. Its samples are counts, and are never
+// scaled automatically. A scale that would round one is an error, and more than 16 bits need Wide or a scale. A file
+// that states no length needs Whole. The options for separators and times do not apply.
 func ReadRecording(r io.Reader, options ImportOptions) (*Recording, error) {
 	if notFinite(options.Scale) || notFinite(options.Offset) {
 		return nil, fmt.Errorf("scale %v and offset %v are not finite", options.Scale, options.Offset)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"strconv"
 
 	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/internal/formats/wav"
@@ -21,7 +22,10 @@ func readWAV(r io.Reader, options ImportOptions) (*Recording, error) {
 	if len(content) > MaxRecordingBytes {
 		return nil, fmt.Errorf("it has more than %s: cut it to one measurement", userfile.Size(MaxRecordingBytes))
 	}
-	file, err := wav.Parse(content)
+	file, err := wav.Parse(content, options.Whole)
+	if errors.Is(err, wav.ErrNoLength) {
+		return nil, fmt.Errorf("%w: give --whole if the recording ended normally and all of it was copied", err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -30,6 +34,10 @@ func readWAV(r io.Reader, options ImportOptions) (*Recording, error) {
 	}
 
 	recording := &Recording{RateHz: float64(file.RateHz)}
+	if file.Bits < file.StoredBits {
+		recording.Remarks = []string{fmt.Sprintf("each count is the upper %d of a sample's %d bits, as the header "+
+			"states", file.Bits, file.StoredBits)}
+	}
 	for channel := range file.Channels {
 		counts, err := exactCounts(file, channel, options)
 		if err != nil {
@@ -66,9 +74,10 @@ func checkWAV(file *wav.File, options ImportOptions) error {
 	case options.Units != nil:
 		return errors.New("a WAV file has counts, not volts and amperes")
 	case file.Bits > 16 && !options.Wide && !scaled:
+		padding := 1 << (file.Bits - 16)
 		return fmt.Errorf("it has %d-bit samples, but a channel has 16 bits, and none are dropped: give --wide if "+
-			"the module reads wide counts, or --scale 0.00390625 (1/256) if the file holds padded 16-bit counts",
-			file.Bits)
+			"the module reads wide counts, --scale %s (1/%d) if the file holds padded 16-bit counts, or --scale 1 "+
+			"if its counts fit as they are", file.Bits, strconv.FormatFloat(1/float64(padding), 'f', -1, 64), padding)
 	}
 	return nil
 }

@@ -32,8 +32,8 @@ line with a single cell that starts with # is a comment. A time column is
 checked and then ignored; select it with --time-column. If a cell is missing,
 ambiguous or not a number, the command reports the line and signs nothing.
 
-A WAV file with 16-bit or 24-bit PCM is a recording too. It states its rate, and
-its counts are never rounded, so 24 bits need --wide.
+A WAV file with integer PCM is a recording too. It states its rate, and its
+counts are never rounded, so more than 16 bits need --wide.
 
 ` + CountsForm
 
@@ -68,6 +68,8 @@ func (r *RecordingFlags) Flags(f *pflag.FlagSet, files, rate string) {
 	f.Float64Var(&r.Options.Offset, "offset", 0, "with --scale: value that becomes sample 0")
 	f.BoolVar(&r.Options.Wide, "wide", false,
 		"with --scale: carry each column in two channels, for a module that reads counts of up to 32 bits")
+	f.BoolVar(&r.Options.Whole, "whole", false,
+		"the WAV files are complete, although they state no length, as after writing to a pipe")
 	f.StringVar(&r.separator, "separator", "",
 		"character between the columns, or \"tab\" or \"space\" (default: from the file)")
 	f.StringVar(&r.times, "time-column", "",

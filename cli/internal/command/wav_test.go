@@ -28,6 +28,8 @@ func TestWAVRecordingsFromTheTypeTestToItsRerun(t *testing.T) {
 		"lab/b.WAV":     wavtest.PCM(1, 20, 16, -77, 5),
 		"lab/table.csv": "file,reference (V)\na,1234\nb,-77\n",
 		"deep.bin":      wavtest.PCM(1, 10, 24, 99<<16, 5),
+		"piped/a.wav":   wavtest.Piped(wavtest.PCM(1, 10, 16, 1234, 5)),
+		"piped/b.wav":   wavtest.Piped(wavtest.PCM(1, 20, 16, -77, 5)),
 		"old/a.csv":     "1234\n5\n",
 		"old/a.wav":     "not read",
 		"old/b.csv":     "-77\n5\n",
@@ -73,6 +75,19 @@ func TestWAVRecordingsFromTheTypeTestToItsRerun(t *testing.T) {
 		// The draft is unsigned, which alone refutes it.
 		{"approval verify a.json --module m.wasm --test-report r.json --rerun --recording lab", base.ExitRefuted,
 			"every figure matches the report"},
+
+		{run + "piped/a.wav", base.ExitFailed, "give --whole"},
+		{run + "piped/a.wav --whole", base.ExitOK, " 1234 V"},
+		{"meter compare --module m.wasm piped" + against, base.ExitFailed, "give --whole"},
+		{"meter compare --module m.wasm piped --whole" + against, base.ExitOK, "2 passed"},
+		{"module test m.wasm piped" + against, base.ExitFailed, "give --whole"},
+		{"module test m.wasm piped --whole --out p.json --fuel-limit 300000000" + against, base.ExitOK, ""},
+		{"approval draft --network-id " + strings.Repeat("1", 64) + " --module m.wasm --schema s.json --recording " +
+			"piped/a.wav --whole --fuel-limit 300000000 --manufacturer-key k.pem --test-report p.json --out b.json",
+			base.ExitOK, ""},
+		// The report records the flag.
+		{"approval verify b.json --module m.wasm --test-report p.json --rerun --recording piped --recording " +
+			"lab/table.csv", base.ExitRefuted, "every figure matches the report"},
 	} {
 		var out strings.Builder
 		code := Main(strings.Fields(c.line), strings.NewReader(""), &out, &out)

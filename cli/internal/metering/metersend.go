@@ -122,7 +122,7 @@ sends the sample again.
 	base.IgnoredWith(c, "dry-run", "details", "timeout", "consecutive", "server", "spki", "as", "trust", "pin",
 		"evidence", "evidence-key", "media-type", "strict")
 	base.Rare(c, "consecutive", "yes", "timeout", "evidence", "evidence-key", "offset", "wide", "separator",
-		"time-column", "decimal-comma", "zone", "import-column", "export-column", "energy-unit", "energy",
+		"whole", "time-column", "decimal-comma", "zone", "import-column", "export-column", "energy-unit", "energy",
 		"decimal-point", "thousands", "net", "add-columns", "times", "midnight", "date-order", "skip-estimates",
 		"meter-number", "renumbered", "ignore-column", "ignore-line", "empty-cells", "one-direction",
 		"measured-mark", "skip-mark", "clock", "numbered-minutes")

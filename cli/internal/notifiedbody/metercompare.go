@@ -143,7 +143,7 @@ inconclusive or could not be judged.`,
 // check rejects flags that would have no effect.
 func (m *meterCompare) check(a *base.App, given func(flag string) bool, args []string) (err error) {
 	forRecordings := []string{"recording", "rate", "scale", "offset", "separator", "time-column", "decimal-comma",
-		"wide", "parameter", "values", "schema", "fuel-limit"}
+		"wide", "whole", "parameter", "values", "schema", "fuel-limit"}
 	forMeter := []string{"tolerance", "clock-offset", "server", "trust", "certificate-out", "url"}
 	if m.module != "interval" { // only its recordings have times of day
 		forMeter = append(forMeter, "zone")

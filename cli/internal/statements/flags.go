@@ -10,7 +10,8 @@ import (
 
 // FormatFlags returns the names of the flags that describe the format of a --recording, followed by others.
 func FormatFlags(others ...string) []string {
-	return append([]string{"scale", "offset", "wide", "separator", "time-column", "decimal-comma"}, others...)
+	return append([]string{"scale", "offset", "wide", "whole", "separator", "time-column", "decimal-comma"},
+		others...)
 }
 
 // TrialFlags returns the names of the flags of a base.Fitting.

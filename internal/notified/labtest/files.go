@@ -82,7 +82,7 @@ func StatedRate(path string) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	file, err := wav.Parse(content)
+	file, err := wav.Parse(content, true) // only reading the samples needs the length
 	if err != nil {
 		return 0, fmt.Errorf("%s: %w", path, err)
 	}

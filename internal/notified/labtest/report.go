@@ -60,6 +60,7 @@ type Reading struct {
 	Scales       []float64 `json:"scale,omitempty"`
 	Offset       float64   `json:"offset,omitempty"`
 	Wide         bool      `json:"wide,omitempty"`
+	Whole        bool      `json:"whole,omitempty"`
 	Separator    string    `json:"separator,omitempty"`
 	TimeColumn   string    `json:"time_column,omitempty"`
 	DecimalComma bool      `json:"decimal_comma,omitempty"`

@@ -29,6 +29,12 @@ func Format(tag, channels, rateHz, bits int) string {
 		little(bits, 2)
 }
 
+// Piped returns a result of PCM with the placeholders that FFmpeg writes for its sizes.
+func Piped(file string) string {
+	const unknown = "\xff\xff\xff\xff"
+	return file[:4] + unknown + file[8:40] + unknown + file[44:]
+}
+
 // PCM returns a plain file. The counts are interleaved.
 func PCM(channels, rateHz, bits int, counts ...int) string {
 	var data strings.Builder
