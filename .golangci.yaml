@@ -47,6 +47,8 @@ linters:
           msg: use slog, and return errors
         - pattern: ^slog\.New(JSON|Text)Handler$
           msg: log through internal/system/logqueue, so that an unread log stops nothing
+        - pattern: ^(tls\.(Load)?X509KeyPair|x509\.Parse\w+PrivateKey)$
+          msg: read keys through internal/settings/keyfile, which accepts them however an editor saved them
         - pattern: ^time\.Sleep$
           msg: wait for the event; in tests use testing/synctest
         - pattern: ^testing\..*\.Skip(f|Now)?$
@@ -124,6 +126,9 @@ linters:
       - path: (_test|test/[^/]+|/logqueue/logqueue)\.go$
         linters: [forbidigo]
         text: internal/system/logqueue
+      - path: _test\.go$|(^|/)keyfile/
+        linters: [forbidigo]
+        text: internal/settings/keyfile
       # Only the pure modules are without a clock.
       - path-except: ^(core|algorithms)/
         linters: [forbidigo]

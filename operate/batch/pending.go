@@ -17,9 +17,9 @@ import (
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/formats/fieldtree"
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
-	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
 // Found is a file of statements.
@@ -75,21 +75,22 @@ func ReadFolder(paths ...string) (*Folder, error) {
 // shownKey matches a public key in the text or JSON output of "lacre key show".
 var shownKey = regexp.MustCompile(`(?m)^\s*"?public[ _]key"?:?\s+"?([0-9a-f]+)"?,?\s*$`)
 
-// maxKeyBytes is far larger than any public key file.
-const maxKeyBytes = 16 << 10
-
-// publicKey reads a public key from a PEM file or from the saved output of "lacre key show".
+// publicKey reads a public key from a key file or from the saved output of "lacre key show".
 func publicKey(path string) (key signature.Key, ok bool) {
 	if public, err := statement.ReadPublicKey(path); err == nil {
 		key, err = statement.VerifierKey(public)
 		return key, err == nil
 	}
-	file, err := userfile.Read(path, maxKeyBytes)
+	file, err := keyfile.Read(path, keyfile.MaxKeyBytes)
 	if err != nil {
 		return key, false
 	}
-	if found := shownKey.FindSubmatch(file); found != nil {
-		public, err := founding.ParsePublicKey(string(found[1]))
+	text, err := file.Text()
+	if err != nil {
+		return key, false
+	}
+	if found := shownKey.FindStringSubmatch(text); found != nil {
+		public, err := founding.ParsePublicKey(found[1])
 		return public.Key, err == nil
 	}
 	return key, false

@@ -10,6 +10,7 @@ import (
 	"encoding/pem"
 	"fmt"
 
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
@@ -46,7 +47,7 @@ func Open(path string, passphrase func() (string, error)) (*ecdh.PrivateKey, err
 	}
 	key, ok := parsed.(*ecdh.PrivateKey)
 	if !ok || key.Curve() != ecdh.X25519() {
-		return nil, fmt.Errorf("%w: %s contains a %T, want X25519", statement.ErrKeyFile, path, parsed)
+		return nil, fmt.Errorf("%w: %s contains %s, want X25519", statement.ErrKeyFile, path, keyfile.Describe(parsed))
 	}
 	return key, nil
 }

@@ -3,7 +3,6 @@ package founding
 import (
 	"cmp"
 	"crypto/ecdsa"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	keyformat "github.com/lacre-metrology/lacre/internal/settings/keyfile"
 	"github.com/lacre-metrology/lacre/internal/system/portable"
 	"github.com/lacre-metrology/lacre/internal/system/safepath"
 	keyfile "github.com/lacre-metrology/lacre/operate/statement"
@@ -187,9 +187,9 @@ func (r *Renewal) load(keyPath, certificatePath string) error {
 	if err := cmp.Or(keyErr, certificateErr); err != nil {
 		return err
 	}
-	pair, err := tls.X509KeyPair(certificatePEM, keyPEM)
+	pair, err := keyformat.KeyPair(keyformat.New(certificatePath, certificatePEM), keyformat.New(keyPath, keyPEM))
 	if err != nil {
-		return fmt.Errorf("%s and its certificate: %w", keyPath, err)
+		return err
 	}
 	r.keyPEM = keyPEM
 	r.certificatePEM = certificatePEM

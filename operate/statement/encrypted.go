@@ -8,47 +8,74 @@ import (
 	"crypto/sha1" //nolint:gosec // PKCS#8 names HMAC-SHA-1 where it names nothing.
 	"crypto/sha256"
 	"crypto/sha512"
+	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"hash"
 	"io"
-	"strings"
 
 	"filippo.io/age"
-	ascii "filippo.io/age/armor" //nolint:misspell // the package is called so.
 	"golang.org/x/crypto/scrypt"
+
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
+	"github.com/lacre-metrology/lacre/platform/shell"
 )
 
-// Key files are encrypted in two forms: as age files, which GenerateEncryptedKey and `age -p` write, and as
-// PKCS#8 with the PBES2 scheme (RFC 5958 section 3, RFC 8018 section 6.2), which `openssl genpkey -aes256`
-// writes. The second form is implemented here because github.com/youmark/pkcs8 panics on a damaged file and
+// Key files are encrypted in three forms: as age files, which GenerateEncryptedKey and `age -p` write, in OpenSSH's
+// format, and as PKCS#8 with the PBES2 scheme (RFC 5958 section 3, RFC 8018 section 6.2), which `openssl genpkey
+// -aes256` writes. The last form is implemented here because github.com/youmark/pkcs8 panics on a damaged file and
 // does not limit the cost of key derivation.
 
-// encryptedPEM is the type of a PEM block of the second form (RFC 7468 section 11).
-const encryptedPEM = "ENCRYPTED PRIVATE KEY"
-
-// isAge reports whether a file was encrypted by age, armoured or not.
-func isAge(text []byte) bool {
-	return bytes.HasPrefix(text, []byte(ascii.Header)) || bytes.HasPrefix(text, []byte("age-encryption.org/v1\n"))
+// decrypters has the function that decrypts each form, by the label of its PEM block.
+var decrypters = map[string]func(content []byte, secret string) ([]byte, error){
+	keyfile.AgeLabel:       decryptAge,
+	keyfile.OpenSSHLabel:   keyfile.DecryptOpenSSH,
+	keyfile.EncryptedLabel: decryptPKCS8,
 }
 
-// decryptAge decrypts a passphrase-protected age file.
-func decryptAge(text []byte, secret string) ([]byte, error) {
+// decrypt returns the content of an encrypted block of the file at path. It tries each form of the passphrase.
+func decrypt(path string, block *pem.Block, passphrase string) (plain []byte, err error) {
+	if passphrase == "" {
+		return nil, fmt.Errorf("%w: no passphrase was given for %s", ErrPassphrase, path)
+	}
+	for _, form := range keyfile.PassphraseForms(passphrase) {
+		plain, err = decrypters[block.Type](block.Bytes, form)
+		if !isWrongPassphrase(err) {
+			break
+		}
+	}
+	switch {
+	case err == nil:
+		return plain, nil
+	case errors.Is(err, errScheme):
+		return nil, fmt.Errorf(`%w: %s: %w; "openssl pkcs8 -topk8 -v2 aes-256-cbc -in %s -out NEW" converts it`,
+			ErrKeyFile, path, err, shell.Quoted(path))
+	case isWrongPassphrase(err) && !keyfile.IsTypeable(passphrase):
+		return nil, fmt.Errorf("%w: cannot decrypt %s: %w; the passphrase %s", ErrPassphrase, path, err,
+			keyfile.NotTypeable)
+	}
+	return nil, fmt.Errorf("%w: cannot decrypt %s: %w", ErrPassphrase, path, err)
+}
+
+func isWrongPassphrase(err error) bool {
+	_, noMatch := errors.AsType[*age.NoIdentityMatchError](err)
+	return noMatch || errors.Is(err, errSecret) || errors.Is(err, x509.IncorrectPasswordError)
+}
+
+// decryptAge decrypts a passphrase-protected age file that is not armoured.
+func decryptAge(content []byte, secret string) ([]byte, error) {
 	identity, err := age.NewScryptIdentity(secret)
 	if err != nil {
 		return nil, err
 	}
-	file := io.Reader(bytes.NewReader(text))
-	if bytes.HasPrefix(text, []byte(ascii.Header)) {
-		file = ascii.NewReader(file)
-	}
-	r, err := age.Decrypt(file, identity)
+	r, err := age.Decrypt(bytes.NewReader(content), identity)
 	if err != nil {
 		return nil, err
 	}
-	return io.ReadAll(io.LimitReader(r, maxSecretBytes))
+	return io.ReadAll(io.LimitReader(r, keyfile.MaxKeyBytes))
 }
 
 type encryptedPrivateKeyInfo struct {
@@ -176,16 +203,4 @@ func parseWhole(der []byte, into any) error {
 		err = fmt.Errorf("%d unexpected bytes follow its end", len(rest))
 	}
 	return err
-}
-
-// conversion returns a hint with the command that converts a PEM block to the form that OpenPKCS8 reads, or
-// "" if there is no such command.
-func conversion(blockType, path string) string {
-	switch {
-	case blockType == "OPENSSH PRIVATE KEY":
-		return ""
-	case strings.HasSuffix(blockType, "PRIVATE KEY"), blockType == "EC PARAMETERS":
-		return fmt.Sprintf("; \"openssl pkcs8 -topk8 -in %s -out NEW\" converts it", path)
-	}
-	return ""
 }

@@ -11,15 +11,14 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"os"
+	"io/fs"
 
 	"filippo.io/age"
 	ascii "filippo.io/age/armor" //nolint:misspell // the package is called so.
 
 	"github.com/lacre-metrology/lacre/core/signature"
-	"github.com/lacre-metrology/lacre/internal/system/portable"
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 	"github.com/lacre-metrology/lacre/platform/durable"
-	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
 // KeyKind is a signature algorithm that a meter may use.
@@ -58,8 +57,10 @@ func GenerateEncryptedKey(path string, kind KeyKind, passphrase string) (crypto.
 	return key, durable.CreateFile(path, file, 0o600)
 }
 
-// Encrypt encrypts a small secret with a passphrase and returns an armoured age file.
+// Encrypt encrypts a small secret with a passphrase and returns an armoured age file. If the passphrase begins with a
+// byte-order mark, Encrypt uses its text in UTF-8, without the mark and final line ends.
 func Encrypt(text []byte, passphrase string) ([]byte, error) {
+	passphrase = keyfile.PassphraseText(passphrase)
 	if len(passphrase) < MinPassphrase {
 		return nil, fmt.Errorf("%w: it has %d bytes, want at least %d", ErrPassphrase, len(passphrase), MinPassphrase)
 	}
@@ -98,27 +99,22 @@ func generate(kind KeyKind) (key crypto.Signer, text []byte, err error) {
 	return key, pem.EncodeToMemory(&pem.Block{Type: pemType, Bytes: der}), err
 }
 
-const (
-	pemType       = "PRIVATE KEY"
-	publicPEMType = "PUBLIC KEY"
-)
+const pemType = "PRIVATE KEY"
 
 // Errors of key files.
 var (
-	ErrKeyFile    = errors.New("not a key file") // no private key in the format of GenerateKey
+	ErrKeyFile    = errors.New("not a key file") // no usable key, or one that other users can read
 	ErrPassphrase = errors.New("passphrase")     // missing, too short or incorrect
 )
 
-// ReadKey reads a private key that is not encrypted: Ed25519 or ECDSA P-256 in
-// PKCS#8 PEM, in a file that neither group nor others may read.
+// ReadKey reads a private key that is not encrypted: Ed25519 or ECDSA P-256, in PEM, DER or OpenSSH's format, from a
+// file or pipe that neither group nor others may read.
 func ReadKey(path string) (crypto.Signer, error) {
-	return OpenKey(path, func() (string, error) {
-		return "", fmt.Errorf("%w: %s is encrypted, but no passphrase can be entered here; \"openssl pkey -in %s -out "+
-			"NEW\" decrypts a PEM file, and \"age -d -o NEW %s\" decrypts an age file", ErrPassphrase, path, path, path)
-	})
+	return OpenKey(path, nil)
 }
 
-// OpenKey is like ReadKey but also reads an encrypted file, for which it calls passphrase.
+// OpenKey is like ReadKey but also reads an encrypted file, for which it calls passphrase. It tries the passphrase's
+// bytes, and then its text without a byte-order mark or surrounding white space.
 func OpenKey(path string, passphrase func() (string, error)) (crypto.Signer, error) {
 	parsed, err := OpenPKCS8(path, passphrase)
 	if err != nil {
@@ -132,65 +128,49 @@ func OpenKey(path string, passphrase func() (string, error)) (crypto.Signer, err
 			return key, nil
 		}
 	}
-	return nil, fmt.Errorf("%w: %s contains a %T, want Ed25519 or ECDSA P-256", ErrKeyFile, path, parsed)
+	return nil, wrongKind(path, parsed)
 }
 
 // OpenPKCS8 is like OpenKey but returns a private key of any kind. The caller must check its type.
 func OpenPKCS8(path string, passphrase func() (string, error)) (any, error) {
-	text, err := readKey(path)
+	file, err := readSmall(path, ErrKeyFile)
 	if err != nil {
 		return nil, err
 	}
-	if isAge(text) {
-		if text, err = decrypt(path, text, passphrase, decryptAge); err != nil {
+	for { // an age file may contain a key that is itself encrypted
+		key, err := file.PrivateKey()
+		if err == nil {
+			return key, nil
+		}
+		encrypted, ok := errors.AsType[*keyfile.EncryptedError](err)
+		if !ok {
+			return nil, fmt.Errorf("%w: %w", ErrKeyFile, err)
+		}
+		if passphrase == nil {
+			return nil, fmt.Errorf("%w: %w", ErrPassphrase, err)
+		}
+		secret, err := passphrase()
+		if err != nil {
 			return nil, err
 		}
-	}
-	if _, err := x509.ParsePKCS8PrivateKey(text); err == nil {
-		return nil, fmt.Errorf("%w: %s is in DER, want PEM; \"openssl pkey -inform DER -in %s -out NEW\" converts it",
-			ErrKeyFile, path, path)
-	}
-	if text, err = userfile.Text(text); err != nil {
-		return nil, fmt.Errorf("%w: %s: %w", ErrKeyFile, path, err)
-	}
-	block, rest := pem.Decode(text)
-	switch {
-	case block == nil:
-		return nil, fmt.Errorf("%w: %s is not one PEM block %q", ErrKeyFile, path, pemType)
-	case block.Type != pemType && block.Type != encryptedPEM:
-		return nil, fmt.Errorf("%w: %s is a PEM block %q, want %q%s", ErrKeyFile, path, block.Type, pemType,
-			conversion(block.Type, path))
-	case len(bytes.TrimSpace(rest)) > 0:
-		return nil, fmt.Errorf("%w: %s is not one PEM block %q: more data follows the block", ErrKeyFile, path, block.Type)
-	case block.Type == encryptedPEM:
-		if block.Bytes, err = decrypt(path, block.Bytes, passphrase, decryptPKCS8); err != nil {
+		plain, err := decrypt(path, encrypted.Block, secret)
+		if err != nil {
 			return nil, err
 		}
+		file = keyfile.New(path, plain)
 	}
-	parsed, err := x509.ParsePKCS8PrivateKey(block.Bytes)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w", ErrKeyFile, path, err)
-	}
-	return parsed, nil
 }
 
 // ReadPublicKey reads the public half of a key that a secure element, a TPM or an HSM
-// holds: Ed25519 or ECDSA P-256, as "openssl pkey -pubout" writes it.
+// holds: Ed25519 or ECDSA P-256, in PEM, DER or OpenSSH's format.
 func ReadPublicKey(path string) (crypto.PublicKey, error) {
-	text, err := userfile.Read(path, maxSecretBytes)
-	if err == nil {
-		text, err = userfile.Text(text)
-	}
+	file, err := readSmall(path, ErrKeyFile)
 	if err != nil {
 		return nil, err
 	}
-	block, rest := pem.Decode(text)
-	if block == nil || block.Type != publicPEMType || len(bytes.TrimSpace(rest)) > 0 {
-		return nil, fmt.Errorf("%w: %s is not one PEM block %q", ErrKeyFile, path, publicPEMType)
-	}
-	parsed, err := x509.ParsePKIXPublicKey(block.Bytes)
+	parsed, err := file.PublicKey()
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w", ErrKeyFile, path, err)
+		return nil, fmt.Errorf("%w: %w", ErrKeyFile, err)
 	}
 	switch key := parsed.(type) {
 	case ed25519.PublicKey:
@@ -200,66 +180,33 @@ func ReadPublicKey(path string) (crypto.PublicKey, error) {
 			return key, nil
 		}
 	}
-	return nil, fmt.Errorf("%w: %s contains a %T, want Ed25519 or ECDSA P-256", ErrKeyFile, path, parsed)
+	return nil, wrongKind(path, parsed)
 }
 
-// maxSecretBytes bounds a file of a key or a passphrase.
-const maxSecretBytes = 16 << 10
+func wrongKind(path string, key any) error {
+	return fmt.Errorf("%w: %s contains %s, want Ed25519 or ECDSA P-256", ErrKeyFile, path, keyfile.Describe(key))
+}
 
 // ReadSecret reads a small file that neither group nor others may read.
 func ReadSecret(path string) ([]byte, error) {
-	return readSecret(ErrPassphrase, path, func([]byte) bool { return false })
-}
-
-// readKey is like ReadSecret but allows any mode for an encrypted key, because files on a USB stick have no
-// modes.
-func readKey(path string) ([]byte, error) {
-	return readSecret(ErrKeyFile, path, func(text []byte) bool {
-		block, _ := pem.Decode(text)
-		return isAge(text) || block != nil && block.Type == encryptedPEM
-	})
-}
-
-// readSecret reads a secret file. It returns an error that wraps kind if the file is too large, or is
-// unencrypted and accessible to other users.
-func readSecret(kind error, path string, encrypted func(text []byte) bool) ([]byte, error) {
-	info, err := os.Stat(path)
+	file, err := readSmall(path, ErrPassphrase)
 	if err != nil {
 		return nil, err
 	}
-	if info.Size() > maxSecretBytes {
-		return nil, fmt.Errorf("%w: %s has %d bytes, want at most %d", kind, path, info.Size(), maxSecretBytes)
-	}
-	text, err := userfile.Read(path, maxSecretBytes)
+	secret, err := file.Secret()
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w: %w", ErrPassphrase, err)
 	}
-	if err := portable.CheckPrivate(path, info); err != nil && !encrypted(text) {
-		return nil, fmt.Errorf("%w: %w", kind, err)
-	}
-	return text, nil
+	return secret, nil
 }
 
-// decrypt asks for a file's passphrase and decrypts the file with the second callback.
-func decrypt(path string, text []byte, passphrase func() (string, error),
-	open func(text []byte, secret string) ([]byte, error)) ([]byte, error) {
-	secret, err := passphrase()
-	if err != nil {
-		return nil, err
+// readSmall reads the file of a key or a passphrase. The error wraps kindErr if the file is too large or a directory.
+func readSmall(path string, kindErr error) (*keyfile.File, error) {
+	file, err := keyfile.Read(path, keyfile.MaxKeyBytes)
+	if _, unreadable := errors.AsType[*fs.PathError](err); err != nil && !unreadable {
+		return nil, fmt.Errorf("%w: %w", kindErr, err)
 	}
-	if secret == "" {
-		return nil, fmt.Errorf("%w: no passphrase was given for %s", ErrPassphrase, path)
-	}
-	plain, err := open(text, secret)
-	if errors.Is(err, errScheme) {
-		return nil, fmt.Errorf("%w: %s: %w; \"openssl pkcs8 -topk8 -v2 aes-256-cbc -in %s -out NEW\" converts "+
-			"it", ErrKeyFile,
-			path, err, path)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%w: cannot decrypt %s: %w", ErrPassphrase, path, err)
-	}
-	return plain, nil
+	return file, err
 }
 
 // VerifierKey converts a signer's public key to the key that verifies its statements.

@@ -89,8 +89,11 @@ func TestWrongKeyFilesAreNamedWithTheRemedy(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := ReadKey(binary); !errors.Is(err, ErrKeyFile) || !strings.Contains(err.Error(), "openssl pkey -inform DER -in "+binary) {
+	if _, err := ReadKey(binary); err != nil {
 		t.Errorf("a key in DER: %v", err)
+	}
+	if _, err := ReadKey(secret); !errors.Is(err, ErrKeyFile) || !strings.Contains(err.Error(), secret+" has no PEM") {
+		t.Errorf("a passphrase in place of a key: %v", err)
 	}
 	if err := os.Chmod(secret, 0o644); err != nil {
 		t.Fatal(err)

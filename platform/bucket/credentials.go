@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 )
 
 // reread is how long keys from a file are cached. The file is then read again, because they may have been replaced.
@@ -36,8 +38,8 @@ func (p *s3Parameters) credentials() *credentials.Credentials {
 		found = credentials.New(&credentials.STSWebIdentity{
 			STSEndpoint: p.tokenService(), RoleARN: os.Getenv("AWS_ROLE_ARN"),
 			GetWebIDTokenExpiry: func() (*credentials.WebIdentityToken, error) {
-				text, err := os.ReadFile(token) //nolint:gosec // the operator names it
-				return &credentials.WebIdentityToken{Token: string(text)}, err
+				text, err := keyfile.ReadToken(token)
+				return &credentials.WebIdentityToken{Token: text}, err
 			},
 		})
 	}

@@ -1,7 +1,6 @@
 package bucket
 
 import (
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -18,6 +17,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 	"github.com/minio/minio-go/v7/pkg/signer"
+
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 )
 
 // s3Parameters holds the validated parameters of an s3:// URL, which have the same meaning as in gocloud.dev.
@@ -181,13 +182,9 @@ func newTransport(secure bool) (*http.Transport, error) {
 	if err != nil || !secure || file == "" {
 		return transport, err
 	}
-	bundle, err := os.ReadFile(file) //nolint:gosec // the operator names it
+	authorities, err := keyfile.ReadPool(file)
 	if err != nil {
 		return nil, fmt.Errorf("AWS_CA_BUNDLE: %w", err)
-	}
-	authorities := x509.NewCertPool()
-	if !authorities.AppendCertsFromPEM(bundle) {
-		return nil, fmt.Errorf("AWS_CA_BUNDLE: %s has no certificate in PEM", file)
 	}
 	transport.TLSClientConfig.RootCAs = authorities
 	return transport, nil

@@ -14,8 +14,6 @@ import (
 	"math/big"
 	"net"
 	"time"
-
-	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
 // ErrCertificateFile reports that a certificate file does not contain PEM certificates, or does not match the
@@ -151,10 +149,6 @@ func certificatePEM(c *x509.Certificate) []byte {
 
 // parseChain parses one or more PEM certificates and rejects any other content.
 func parseChain(text []byte) ([]*x509.Certificate, error) {
-	text, err := userfile.Text(text)
-	if err != nil {
-		return nil, err
-	}
 	var chain []*x509.Certificate
 	for rest := bytes.TrimSpace(text); len(rest) > 0; rest = bytes.TrimSpace(rest) {
 		var block *pem.Block

@@ -9,7 +9,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/lacre-metrology/lacre/platform/userfile"
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 )
 
 // Pair names the files of a TLS key and of its certificate.
@@ -34,7 +34,7 @@ type files struct {
 
 // LoadCertified is like Load but also reads a certificate chain from another issuer, leaf first. An empty
 // certificatePath selects the node's self-signed certificate. Peers check only the key, so the file affects only
-// what TLS tools see. The error is ErrCertificateFile if the file does not contain PEM certificates or the leaf
+// what TLS tools see. The error is ErrCertificateFile if the file does not contain certificates or the leaf
 // does not match the key. Run reloads the files.
 func LoadCertified(keyPath, certificatePath string) (*Node, error) {
 	return LoadBoth(Pair{Key: keyPath, Certificate: certificatePath}, Pair{})
@@ -99,7 +99,7 @@ func (p Pair) read() (*shown, error) {
 	return &s, nil
 }
 
-// ReadCertificate returns the first certificate of a PEM file, as DER. Its errors are those of LoadCertified.
+// ReadCertificate returns the first certificate of a file, as DER. Its errors are those of LoadCertified.
 func ReadCertificate(path string) ([]byte, error) {
 	chain, err := readChain(path)
 	if err != nil {
@@ -109,9 +109,13 @@ func ReadCertificate(path string) ([]byte, error) {
 }
 
 func readChain(path string) ([]*x509.Certificate, error) {
-	text, err := userfile.Read(path, maxPEMBytes)
+	file, err := keyfile.Read(path, keyfile.MaxTLSBytes)
 	if err != nil {
 		return nil, fmt.Errorf("read certificate: %w", err)
+	}
+	text, err := file.PEM()
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrCertificateFile, err)
 	}
 	chain, err := parseChain(text)
 	if err != nil {

@@ -2,6 +2,7 @@ package identity
 
 import (
 	"bytes"
+	"crypto"
 	"crypto/ed25519"
 	"crypto/elliptic"
 	"crypto/sha256"
@@ -274,6 +275,13 @@ func FuzzParseKey(f *testing.F) {
 	f.Add(pem.EncodeToMemory(&pem.Block{Type: pemType, Bytes: der}))
 	f.Add([]byte("-----BEGIN PRIVATE KEY-----\n-----END PRIVATE KEY-----\n"))
 	f.Add([]byte(nil))
+	path := filepath.Join(f.TempDir(), "key.pem")
+	parseKey := func(text []byte) (crypto.Signer, error) {
+		if err := os.WriteFile(path, text, 0o600); err != nil {
+			return nil, err
+		}
+		return ReadTLSKey(path)
+	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		key, err := parseKey(text)
 		if err != nil {

@@ -15,19 +15,17 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"os"
 	"sync/atomic"
 	"time"
 
-	"github.com/lacre-metrology/lacre/internal/system/portable"
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 	"github.com/lacre-metrology/lacre/platform/durable"
-	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
 // ErrUnexpectedPeer reports that the other end of a connection is not the expected peer.
 var ErrUnexpectedPeer = errors.New("unexpected peer")
 
-// ErrKeyFile reports that a key file does not contain a PKCS#8 PEM key of a suitable kind, or is readable by
+// ErrKeyFile reports that a key file does not contain an unencrypted key of a suitable kind, or is readable by
 // others.
 var ErrKeyFile = errors.New("unusable key file")
 
@@ -99,7 +97,7 @@ func newNode(key crypto.Signer, notBefore, notAfter time.Time) (*Node, error) {
 }
 
 // checkKind returns an error unless the key is of a kind that nodes may use.
-func checkKind(key crypto.Signer) error {
+func checkKind(key crypto.PrivateKey) error {
 	switch key := key.(type) {
 	case ed25519.PrivateKey:
 		if len(key) != ed25519.PrivateKeySize {
@@ -112,7 +110,7 @@ func checkKind(key crypto.Signer) error {
 		}
 		return fmt.Errorf("is an ECDSA key on %s, expected P-256", key.Curve.Params().Name)
 	}
-	return fmt.Errorf("is a %T, expected an Ed25519 or a P-256 key", key)
+	return fmt.Errorf("is %s, expected an Ed25519 or a P-256 key", keyfile.Describe(key))
 }
 
 func spkiOf(public crypto.PublicKey) (SPKI, error) {
@@ -154,8 +152,8 @@ func WriteKey(path string, key crypto.Signer) error {
 	return durable.CreateFile(path, pem.EncodeToMemory(&pem.Block{Type: pemType, Bytes: der}), 0o600)
 }
 
-// Load reads an identity from a key file in the format that Generate and WriteKey write. It returns ErrKeyFile if
-// the file is readable or writable by group or others.
+// Load reads an identity from a key file in PEM, DER or OpenSSH's format. It returns ErrKeyFile if the file is
+// readable or writable by group or others.
 func Load(path string) (*Node, error) {
 	key, err := ReadTLSKey(path)
 	if err != nil {
@@ -163,10 +161,6 @@ func Load(path string) (*Node, error) {
 	}
 	return NewNode(key)
 }
-
-// maxPEMBytes limits the size of a key or certificate chain file, including the text that other tools write above
-// each PEM block.
-const maxPEMBytes = 1 << 20
 
 // ReadKey reads a private key, which must be Ed25519. Its errors are those of Load.
 func ReadKey(path string) (ed25519.PrivateKey, error) {
@@ -176,58 +170,24 @@ func ReadKey(path string) (ed25519.PrivateKey, error) {
 	}
 	key, ok := parsed.(ed25519.PrivateKey)
 	if !ok {
-		return nil, fmt.Errorf("%w: %s: holds a %T, expected an Ed25519 key", ErrKeyFile, path, parsed)
+		return nil, fmt.Errorf("%w: %s: is %s, expected an Ed25519 key", ErrKeyFile, path, keyfile.Describe(parsed))
 	}
 	return key, nil
 }
 
 // ReadTLSKey reads a node's private TLS key, Ed25519 or P-256. Its errors are those of Load.
 func ReadTLSKey(path string) (crypto.Signer, error) {
-	info, err := os.Stat(path)
+	file, err := keyfile.Read(path, keyfile.MaxTLSBytes)
 	if err != nil {
 		return nil, fmt.Errorf("read node key: %w", err)
 	}
-	if err := portable.CheckPrivate(path, info); err != nil {
+	parsed, err := file.PrivateKey()
+	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrKeyFile, err)
 	}
-	text, err := userfile.Read(path, maxPEMBytes)
-	if err != nil {
-		return nil, fmt.Errorf("read node key: %w", err)
-	}
-	key, err := parseKey(text)
-	if err != nil {
+	if err := checkKind(parsed); err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrKeyFile, path, err)
 	}
+	key, _ := parsed.(crypto.Signer) // both kinds are signers
 	return key, nil
-}
-
-// parseKey parses exactly one PEM block with a PKCS#8 key of a kind that nodes may use. It rejects trailing data.
-func parseKey(text []byte) (crypto.Signer, error) {
-	text, err := userfile.Text(text)
-	if err != nil {
-		return nil, err
-	}
-	block, rest := pem.Decode(text)
-	if block == nil {
-		return nil, errors.New("holds no PEM block")
-	}
-	if block.Type == "ENCRYPTED PRIVATE KEY" {
-		return nil, errors.New("is encrypted, but nodes and meters start without asking for a passphrase: " +
-			"\"openssl pkey -in FILE -out NEW\" decrypts it")
-	}
-	if block.Type != pemType {
-		return nil, fmt.Errorf("holds a PEM block %q, expected %q", block.Type, pemType)
-	}
-	if len(bytes.TrimSpace(rest)) != 0 {
-		return nil, fmt.Errorf("%d bytes follow the PEM block", len(rest))
-	}
-	parsed, err := x509.ParsePKCS8PrivateKey(block.Bytes)
-	if err != nil {
-		return nil, err
-	}
-	key, ok := parsed.(crypto.Signer)
-	if !ok {
-		return nil, fmt.Errorf("holds a %T, expected an Ed25519 or a P-256 key", parsed)
-	}
-	return key, checkKind(key)
 }

@@ -16,7 +16,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -35,8 +34,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 	"github.com/lacre-metrology/lacre/platform/config"
-	"github.com/lacre-metrology/lacre/platform/userfile"
 	"github.com/lacre-metrology/lacre/platform/version"
 )
 
@@ -150,9 +149,6 @@ func (c Config) CheckFiles() error {
 	return err
 }
 
-// maxCABytes is larger than the bundle of all certificate authorities that a system trusts.
-const maxCABytes = 16 << 20
-
 // security returns the transport option: TLS, unless the operator chose plaintext.
 func (c Config) security() (otlptracegrpc.Option, error) {
 	if c.Plaintext {
@@ -160,17 +156,14 @@ func (c Config) security() (otlptracegrpc.Option, error) {
 	}
 	own := &tls.Config{MinVersion: tls.VersionTLS12}
 	if c.CA != "" {
-		text, err := userfile.Read(c.CA, maxCABytes)
+		pool, err := keyfile.ReadPool(c.CA)
 		if err != nil {
 			return nil, fmt.Errorf("ca: %w", err)
 		}
-		own.RootCAs = x509.NewCertPool()
-		if !own.RootCAs.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("ca: %s holds no PEM certificate", c.CA)
-		}
+		own.RootCAs = pool
 	}
 	if c.Certificate != "" {
-		pair, err := tls.LoadX509KeyPair(c.Certificate, c.Key)
+		pair, err := keyfile.ReadKeyPair(c.Certificate, c.Key)
 		if err != nil {
 			return nil, fmt.Errorf("certificate: %w", err)
 		}

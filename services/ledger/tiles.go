@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/tiles"
 )
@@ -81,7 +82,7 @@ func (f *certificateFiles) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	}
 	if err == nil {
 		var fresh tls.Certificate
-		if fresh, err = tls.LoadX509KeyPair(f.certificate, f.key); err == nil {
+		if fresh, err = keyfile.ReadKeyPair(f.certificate, f.key); err == nil {
 			f.loaded, f.at = &fresh, info.ModTime()
 			return f.loaded, nil
 		}

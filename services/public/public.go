@@ -24,6 +24,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/trust"
 	"github.com/lacre-metrology/lacre/internal/reading/modulefetch"
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/follower"
@@ -82,7 +83,7 @@ func (c Server) Certificate() (*tls.Certificate, error) {
 	if c.TLSKey == "" {
 		return nil, nil
 	}
-	certificate, err := tls.LoadX509KeyPair(c.TLSCertificate, c.TLSKey)
+	certificate, err := keyfile.ReadKeyPair(c.TLSCertificate, c.TLSKey)
 	if err != nil {
 		return nil, fmt.Errorf("tls_certificate, tls_key: %w", err)
 	}

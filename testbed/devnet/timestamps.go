@@ -2,7 +2,6 @@ package devnet
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -18,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/timestamp"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 	"github.com/lacre-metrology/lacre/internal/testing/devtsa"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -39,7 +39,7 @@ func (n *Network) authority() (*devtsa.Authority, error) {
 	if err != nil {
 		return nil, err
 	}
-	if pair, err := tls.LoadX509KeyPair(n.AuthoritiesPath(), path); err == nil {
+	if pair, err := keyfile.ReadKeyPair(n.AuthoritiesPath(), path); err == nil {
 		return &devtsa.Authority{Key: key, Certificate: pair.Leaf}, nil
 	}
 	others, err := os.ReadFile(n.AuthoritiesPath())

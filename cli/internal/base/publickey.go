@@ -8,7 +8,6 @@ import (
 	"crypto/x509"
 	"encoding/hex"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/userfile"
@@ -221,29 +221,25 @@ func readUnencryptedKey(path string) (crypto.PublicKey, error) {
 }
 
 func readEvidenceKey(path string) (crypto.PublicKey, error) {
-	text, err := userfile.ReadText(path)
+	file, err := keyfile.Read(path, keyfile.MaxKeyBytes)
 	if err != nil {
 		return nil, err
 	}
-	key, err := parseEvidenceKey(text)
+	key, err := parseEvidenceKey(path, file)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w; \"lacre evidence key KEY --public-out FILE\" writes the right file", path, err)
+		return nil, fmt.Errorf("%w; \"lacre evidence key KEY --public-out FILE\" writes the right file", err)
 	}
 	return key, nil
 }
 
-func parseEvidenceKey(text []byte) (*ecdh.PublicKey, error) {
-	block, rest := pem.Decode(text)
-	if block == nil || block.Type != publicKeyLabel || len(bytes.TrimSpace(rest)) > 0 {
-		return nil, fmt.Errorf("not one PEM block %q", publicKeyLabel)
-	}
-	parsed, err := x509.ParsePKIXPublicKey(block.Bytes)
+func parseEvidenceKey(path string, file *keyfile.File) (*ecdh.PublicKey, error) {
+	parsed, err := file.PublicKey()
 	if err != nil {
 		return nil, err
 	}
 	key, ok := parsed.(*ecdh.PublicKey)
 	if !ok {
-		return nil, errors.New("a key for signing, want an X25519 key for evidence")
+		return nil, fmt.Errorf("%s: a key for signing, want an X25519 key for evidence", path)
 	}
 	return key, nil
 }

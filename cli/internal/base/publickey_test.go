@@ -1,6 +1,10 @@
 package base
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
+)
 
 func FuzzParseEvidenceKey(f *testing.F) {
 	const key = "-----BEGIN PUBLIC KEY-----\n" +
@@ -9,7 +13,7 @@ func FuzzParseEvidenceKey(f *testing.F) {
 	f.Add([]byte(key + key))
 	f.Add([]byte(key[:60]))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		if parsed, err := parseEvidenceKey(text); err == nil && len(parsed.Bytes()) != 32 {
+		if parsed, err := parseEvidenceKey("key", keyfile.New("key", text)); err == nil && len(parsed.Bytes()) != 32 {
 			t.Errorf("a key of %d bytes was accepted", len(parsed.Bytes()))
 		}
 	})

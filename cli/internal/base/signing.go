@@ -10,13 +10,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
@@ -127,15 +127,12 @@ func (a *App) OpenKey(path, passphraseFile string) (crypto.Signer, error) {
 // PublicHalf reads a public key from a public or private key file.
 func (a *App) PublicHalf(path, passphraseFile string) (crypto.PublicKey, error) {
 	public, err := statement.ReadPublicKey(path)
-	if !errors.Is(err, statement.ErrKeyFile) {
+	if !errors.Is(err, keyfile.ErrPrivate) {
 		return public, err
 	}
-	key, privateErr := a.OpenKey(path, passphraseFile)
-	if errors.Is(privateErr, statement.ErrKeyFile) {
+	key, err := a.OpenKey(path, passphraseFile)
+	if err != nil {
 		return nil, err
-	}
-	if privateErr != nil {
-		return nil, privateErr
 	}
 	return key.Public(), nil
 }
@@ -149,8 +146,8 @@ func passphraseFile(given string) string { return cmp.Or(given, os.Getenv(passph
 func (a *App) Passphrase(key, file string) func() (string, error) {
 	return func() (string, error) {
 		if file := passphraseFile(file); file != "" {
-			text, err := statement.ReadSecret(file)
-			return strings.TrimRight(string(text), "\r\n"), err
+			content, err := statement.ReadSecret(file)
+			return keyfile.Passphrase(content), err
 		}
 		return a.askPassphrase("passphrase of " + key)
 	}
@@ -198,9 +195,13 @@ func (a *App) NewPassphrase(path, file string) (string, error) {
 		return "", err
 	}
 	// The length is checked before the second prompt. An empty passphrase would disable encryption.
-	if len(secret) < statement.MinPassphrase {
-		return "", fmt.Errorf("%w: it has %d bytes, want at least %d", statement.ErrPassphrase, len(secret),
+	if length := len(keyfile.PassphraseText(secret)); length < statement.MinPassphrase {
+		return "", fmt.Errorf("%w: it has %d bytes, want at least %d", statement.ErrPassphrase, length,
 			statement.MinPassphrase)
+	}
+	if file != "" && !keyfile.IsTypeable(secret) {
+		a.Say("warning: the passphrase in %s %s; keep that file, because the key opens only with the same bytes",
+			file, keyfile.NotTypeable)
 	}
 	if file == "" {
 		again, err := a.askPassphrase("the same passphrase again")

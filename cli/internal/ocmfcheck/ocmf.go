@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 	"github.com/lacre-metrology/lacre/internal/system/portable"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -118,7 +119,7 @@ func chargingKey(text string) (*charging.Key, error) {
 	if text == "" {
 		return nil, nil
 	}
-	content, err := userfile.ReadText(text)
+	content, err := readChargingKey(text)
 	if isNoFile(err) {
 		content = []byte(text)
 	} else if err != nil {
@@ -129,6 +130,15 @@ func chargingKey(text string) (*charging.Key, error) {
 		return nil, base.Usage("--public-key: %w", err)
 	}
 	return key, nil
+}
+
+// readChargingKey returns the text of a key file, or PEM if the file is in DER.
+func readChargingKey(path string) ([]byte, error) {
+	file, err := keyfile.Read(path, keyfile.MaxKeyBytes)
+	if err != nil {
+		return nil, err
+	}
+	return file.PEM()
 }
 
 // isNoFile reports whether err means that no such file exists. A hexadecimal key can be too long for a file name.

@@ -2,7 +2,6 @@ package operator
 
 import (
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -14,8 +13,8 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 	"github.com/lacre-metrology/lacre/internal/text/table"
-	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
 const certificatePattern = "tls*.crt"
@@ -108,14 +107,14 @@ func readCertificates(files []nodeFile) ([]nodeCertificate, error) {
 	return list, errors.Join(failures...)
 }
 
-func readCertificate(file string) (*x509.Certificate, error) {
-	text, err := userfile.ReadText(file)
+func readCertificate(path string) (*x509.Certificate, error) {
+	file, err := keyfile.Read(path, keyfile.MaxTLSBytes)
 	if err != nil {
 		return nil, err
 	}
-	block, _ := pem.Decode(text)
-	if block == nil {
-		return nil, errors.New("it is not a certificate in PEM")
+	block, err := file.FirstBlock()
+	if err != nil {
+		return nil, errors.New("it is not a certificate in PEM or DER")
 	}
 	return x509.ParseCertificate(block.Bytes)
 }

@@ -99,14 +99,11 @@ func NewKeyShow(a *base.App) *cobra.Command {
 				}
 				return errors.Join(publishKey(a, program, publicOut, external.Public()), external.Close())
 			}
-			if public, err := statement.ReadPublicKey(args[0]); err == nil {
-				return publishKey(a, args[0], publicOut, public)
-			}
-			key, err := a.OpenKey(args[0], passphraseFile)
+			public, err := a.PublicHalf(args[0], passphraseFile)
 			if err != nil {
 				return err
 			}
-			return publishKey(a, args[0], publicOut, key.Public())
+			return publishKey(a, args[0], publicOut, public)
 		},
 	})
 	base.PublicOutVar(c.Flags(), &publicOut)

@@ -3,7 +3,6 @@ package machinebackup
 import (
 	"cmp"
 	"context"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 	"github.com/lacre-metrology/lacre/internal/settings/lastbackup"
 	"github.com/lacre-metrology/lacre/internal/system/safepath"
 	"github.com/lacre-metrology/lacre/internal/system/userdir"
@@ -25,7 +25,6 @@ import (
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/mounted"
 	"github.com/lacre-metrology/lacre/platform/trustfile"
-	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
 var (
@@ -172,13 +171,14 @@ func (s *saver) checkContent(name string, e entry) error {
 	return nil
 }
 
+// isPEM reports whether a file is in PEM, or has a key or certificate in a form that converts to PEM.
 func isPEM(path string) bool {
-	text, err := userfile.Read(path, 1<<20)
-	if err == nil {
-		text, err = userfile.Text(text)
+	file, err := keyfile.Read(path, keyfile.MaxTLSBytes)
+	if err != nil {
+		return false
 	}
-	block, _ := pem.Decode(text)
-	return err == nil && block != nil
+	_, err = file.FirstBlock()
+	return err == nil
 }
 
 // saveStamps copies a folder of time stamps, which must extend the previous copy.

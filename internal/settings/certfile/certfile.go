@@ -69,14 +69,14 @@ func ParseWith(content []byte, parseDER DERParser) ([]Item, error) {
 		}
 		return nil, err
 	}
-	return parsePEM(splitLines(string(text)), parseDER)
+	return parsePEM(SplitLines(string(text)), parseDER)
 }
 
 // joinedBlocks matches the END line of a block and the start of the next one, without a line end between them.
 var joinedBlocks = regexp.MustCompile("(" + endPrefix + " [A-Z0-9 ]+-----)(" + BeginPrefix + ")")
 
-// splitLines returns the lines of text that are not blank, without the white space around them.
-func splitLines(text string) []string {
+// SplitLines returns the lines of text that are not blank, without the white space around them.
+func SplitLines(text string) []string {
 	text = strings.ReplaceAll(text, "\r", "\n")
 	// Files that were concatenated may have begun with a byte-order mark, or ended without a line end. So break the
 	// line after a label that ends like "CERTIFICATE", and between any two blocks.

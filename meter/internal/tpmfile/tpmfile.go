@@ -3,25 +3,22 @@ package tpmfile
 
 import (
 	"encoding/pem"
-	"os"
 
-	"github.com/lacre-metrology/lacre/platform/userfile"
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 )
 
 // Type is the type of the file's PEM block.
-const Type = "LACRE TPM KEY"
+const Type = keyfile.TPMLabel
 
 // Read returns the file's PEM block, or nil if the file is unreadable or of another kind.
 func Read(path string) *pem.Block {
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // a pipe can be read only once
+	file, err := keyfile.Read(path, keyfile.MaxKeyBytes)
+	if err != nil {
 		return nil
 	}
-	text, err := userfile.Read(path, 16<<10)
-	if err == nil {
-		text, _, err = userfile.Lines(text)
+	block, err := file.FirstBlock()
+	if err != nil || block.Type != Type {
+		return nil
 	}
-	if block, _ := pem.Decode(text); err == nil && block != nil && block.Type == Type {
-		return block
-	}
-	return nil
+	return block
 }

@@ -7,13 +7,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/internal/formats/rfc3161"
-	"github.com/lacre-metrology/lacre/internal/system/portable"
-	"github.com/lacre-metrology/lacre/platform/userfile"
+	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 )
 
 // options are the settings of one authority. They are in its URL's fragment, which HTTP does not send.
@@ -67,20 +65,16 @@ func parsePolicy(text string) (asn1.ObjectIdentifier, error) {
 
 // readIdentity reads a private file with a client certificate and its key.
 func readIdentity(path string) (*tls.Certificate, error) {
-	text, err := userfile.ReadText(path)
+	file, err := keyfile.Read(path, keyfile.MaxTLSBytes)
 	if err != nil {
 		return nil, fmt.Errorf("client certificate: %w", err)
 	}
-	info, err := os.Stat(path)
-	if err != nil {
+	if err := file.CheckPrivate(); err != nil {
 		return nil, err
 	}
-	if err := portable.CheckPrivate(path, info); err != nil {
-		return nil, err
-	}
-	identity, err := tls.X509KeyPair(text, text)
+	identity, err := keyfile.KeyPair(file, file)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w; want the client certificate and its unencrypted key in PEM", path, err)
+		return nil, fmt.Errorf("client certificate: %w", err)
 	}
 	return &identity, nil
 }
