@@ -53,8 +53,8 @@ func ParseOwners(text string) (map[string]string, error) {
 			rows = rows[titles+1:]
 		}
 	}
-	owners := make(map[string]string, len(rows))
-	lines := make(map[string]int, len(rows))
+	owners := make(map[string]string)
+	lines := make(map[string]int)
 	for _, r := range rows {
 		fault := func(column int, format string, args ...any) error {
 			return &tabular.Error{Line: r.Line, Column: column, Reason: fmt.Sprintf(format, args...)}

@@ -86,6 +86,7 @@ func members(raw []byte) (list []member, err error) {
 	if token, err := d.Token(); err != nil || token != json.Delim('{') {
 		return nil, errors.New("it is not a JSON object")
 	}
+	seen := make(map[string]bool)
 	for d.More() {
 		token, err := d.Token()
 		if err != nil {
@@ -95,9 +96,10 @@ func members(raw []byte) (list []member, err error) {
 		if err := d.Decode(&m.value); err != nil {
 			return nil, err
 		}
-		if slices.ContainsFunc(list, func(other member) bool { return other.name == m.name }) {
+		if seen[m.name] {
 			return nil, fmt.Errorf("it has %s twice", m.name)
 		}
+		seen[m.name] = true
 		list = append(list, m)
 	}
 	if _, err := d.Token(); err != nil {

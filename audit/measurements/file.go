@@ -151,13 +151,19 @@ func (f *File) open(path string, asJSON bool, newCSV func(io.Writer) *CSV, take 
 	return nil
 }
 
+// maxLineBytes limits a line of a file that is continued.
+const maxLineBytes = 1 << 20
+
 // read parses the complete lines and returns their total length. It returns an error if the file does not begin
 // like a table of measurements, so that an unrelated file is never truncated.
 func (f *File) read(parse func([]byte) (*Place, error), begins string, take func(Place) error) (whole int64,
 	err error) {
-	lines := bufio.NewReaderSize(f.file, 1<<20)
+	lines := bufio.NewReaderSize(f.file, maxLineBytes)
 	for n := 1; ; n++ {
-		line, err := lines.ReadBytes('\n')
+		line, err := lines.ReadSlice('\n')
+		if errors.Is(err, bufio.ErrBufferFull) {
+			return 0, &OtherFileError{f.file.Name(), fmt.Sprintf("line %d has more than %d bytes", n, maxLineBytes)}
+		}
 		if errors.Is(err, io.EOF) {
 			if whole == 0 && !strings.HasPrefix(begins, string(line[:min(len(line), len(begins))])) {
 				return 0, &OtherFileError{f.file.Name(), "it does not begin like a table of measurements"}

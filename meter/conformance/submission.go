@@ -25,6 +25,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core"
 	"github.com/lacre-metrology/lacre/core/sample"
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
@@ -151,11 +152,14 @@ func Parse(b []byte) (*Submission, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := filelimit.CheckJSON(b); err != nil {
+		return nil, err
+	}
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
 	s := new(Submission)
 	if err := d.Decode(s); err != nil {
-		return nil, fmt.Errorf("not in the form of core/testdata/meter.json: %w", err)
+		return nil, fmt.Errorf("not in the form of core/testdata/meter.json: %w", filelimit.ShortenError(err))
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
 		return nil, errors.New("not in the form of core/testdata/meter.json: something follows the object")

@@ -88,11 +88,6 @@ func fromText(file []byte) (t *Table, remark string, err error) {
 }
 
 func fromWorkbook(file []byte, wanted string) (t *Table, remark string, err error) {
-	if len(file) > workbook.MaxFileBytes {
-		return nil, "", fmt.Errorf("the workbook has %d bytes, want at most %d MiB: save the sheet alone, or as "+
-			"CSV", len(file),
-			workbook.MaxFileBytes>>20)
-	}
 	sheets, err := workbook.ReadLeniently(file, maxRows)
 	if err != nil {
 		return nil, "", err
@@ -149,21 +144,21 @@ func fromWorkbook(file []byte, wanted string) (t *Table, remark string, err erro
 }
 
 func fromSheet(s *workbook.Sheet) *Table {
-	t := &Table{rows: make([]tabular.Row, len(s.Rows)), numbers: make(map[[2]int]bool),
-		unreadable: make(map[[2]int]string), covered: make(map[[2]int]bool)}
+	t := &Table{rows: make([]tabular.Row, len(s.Rows)), sheet: make(map[int][]workbook.Cell, len(s.Rows))}
 	for i, r := range s.Rows {
+		t.sheet[r.Number] = r.Cells
 		t.rows[i] = tabular.Row{Line: r.Number, Cells: make([]string, len(r.Cells))}
 		for c, cell := range r.Cells {
 			t.rows[i].Cells[c] = strings.TrimSpace(cell.Text)
-			switch at := [2]int{r.Number, c + 1}; {
-			case cell.Number:
-				t.numbers[at] = true
-			case cell.Covered:
-				t.covered[at] = true
-			case cell.Fault != "":
-				t.unreadable[at] = cell.Fault
-			}
 		}
 	}
 	return t
+}
+
+// stored returns how a workbook stores the cell with index i in a line. It returns the zero value for any other table.
+func (t *Table) stored(line, i int) workbook.Cell {
+	if cells := t.sheet[line]; i < len(cells) {
+		return cells[i]
+	}
+	return workbook.Cell{}
 }

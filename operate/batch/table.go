@@ -21,6 +21,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/text/walltime"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/tabular"
+	"github.com/lacre-metrology/lacre/platform/workbook"
 )
 
 // maxFaults limits the number of table faults or refused statements that are listed. Reading a table stops
@@ -191,13 +192,9 @@ type Table struct {
 
 	form bool // the values were typed in a form, which cannot ask for the order of day and month
 	rows []tabular.Row
-	// numbers marks the cells, by line and column, that a workbook stores as numbers. A point in such a cell is always
-	// a decimal point.
-	numbers map[[2]int]bool
-	// unreadable holds the reason for each workbook cell that has no value. The other field (covered) marks the cells
-	// that are merged with the one to their left. Both are faults only in a column that is used.
-	unreadable map[[2]int]string
-	covered    map[[2]int]bool
+	// sheet holds a workbook's cells by line, and is nil for any other table. A point in a number is then always a
+	// decimal point. A cell without a value, or merged with the one to its left, is a fault only in a used column.
+	sheet map[int][]workbook.Cell
 }
 
 // LeaveOut is the result of Table.Heading for a column that is not to be read.
@@ -320,7 +317,7 @@ func (t *Table) layout(head tabular.Row, wanted, ignore []string, faults *Faults
 			known = t.Heading(tidy(name), known, wanted)
 			out.ignored[i] = known == LeaveOut
 		}
-		switch reason := t.unreadable[[2]int{head.Line, i + 1}]; {
+		switch reason := t.stored(head.Line, i).Fault; {
 		case reason != "":
 			fault("%s", reason)
 		case name == "" || out.ignored[i]:
@@ -425,17 +422,18 @@ func (t *Table) resolveTimes(lines []*line, head tabular.Row, faults *FaultsErro
 func (t *Table) fill(l *line, row tabular.Row, layout *layout) bool {
 	filled, readable := false, true
 	for i, raw := range row.Cells {
-		at, text := [2]int{row.Line, i + 1}, tidy(raw)
+		stored := t.stored(row.Line, i)
+		text := tidy(raw)
 		fault := func(reason string) {
 			*l.faults = append(*l.faults, &tabular.Error{Line: row.Line, Column: i + 1, Reason: reason})
 		}
-		reason := cmp.Or(t.unreadable[at], t.textFault(raw))
+		reason := cmp.Or(stored.Fault, t.textFault(raw))
 		filled = filled || !layout.ignored[i] && text+reason != ""
 		switch {
 		case i >= len(layout.columns) && text+reason != "":
 			fault(cmp.Or(reason, fmt.Sprintf("%.40q is in a column without a name", text)))
 		case i >= len(layout.columns) || layout.columns[i].text == "":
-		case reason != "" || t.covered[at]:
+		case reason != "" || stored.Covered:
 			fault(cmp.Or(reason, "the cell is merged with the one to its left: unmerge them, and give each column its value"))
 			readable = false
 		case text != "":
@@ -443,7 +441,7 @@ func (t *Table) fill(l *line, row tabular.Row, layout *layout) bool {
 				text = unquote(text)
 			}
 			c := layout.columns[i]
-			l.cells[c.text] = cell{text, c.unit, c.column, t.numbers[at], c.unused}
+			l.cells[c.text] = cell{text, c.unit, c.column, stored.Number, c.unused}
 		}
 	}
 	return filled && readable
@@ -454,7 +452,7 @@ func (t *Table) textFault(text string) string {
 	switch {
 	case tabular.ErrorValue(text):
 		return fmt.Sprintf("%.40q is a spreadsheet error, not a value: correct the cell", text)
-	case t.numbers == nil: // in CSV, a line break may come from a stray quotation mark
+	case t.sheet == nil: // in CSV, a line break may come from a stray quotation mark
 		return tabular.OneLine(text)
 	}
 	return ""

@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 	"github.com/lacre-metrology/lacre/operate/signedfile"
 )
 
@@ -262,10 +263,13 @@ func ReadMember(path string) (*Member, []byte, error) {
 
 // decodeStrictly decodes one JSON value without unknown fields.
 func decodeStrictly(text []byte, into any) error {
+	if err := filelimit.CheckJSON(text); err != nil {
+		return err
+	}
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(into); err != nil {
-		return err
+		return filelimit.ShortenError(err)
 	}
 	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
 		return errors.New("there is other text after the JSON value")

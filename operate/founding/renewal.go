@@ -11,9 +11,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/formats/yamlfile"
 	keyformat "github.com/lacre-metrology/lacre/internal/settings/keyfile"
 	"github.com/lacre-metrology/lacre/internal/system/portable"
 	"github.com/lacre-metrology/lacre/internal/system/safepath"
@@ -84,7 +83,7 @@ func (r *Renewal) checkConfiguration() error {
 		Key         string `yaml:"tls_key"`
 		Certificate string `yaml:"tls_certificate"`
 	}
-	if err := yaml.Unmarshal(text, &named); err != nil {
+	if err := yamlfile.Unmarshal(text, &named); err != nil {
 		return fmt.Errorf("configuration %s: %w", path, err)
 	}
 	if err := config.Place(path, &named); err != nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 	"github.com/lacre-metrology/lacre/internal/text/nearest"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/follower"
@@ -34,11 +35,14 @@ func Read(path string) (*recordv1.NationalTable, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := filelimit.CheckJSON(text); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
 	t := new(recordv1.NationalTable)
 	if err := protojson.Unmarshal(text, t); err != nil {
 		// The protobuf library varies the kind of space after the prefix.
 		cause := strings.TrimSpace(strings.TrimPrefix(err.Error(), "proto:"))
-		return nil, fmt.Errorf("%s is not a national table (see examples/tables): %s", path, cause)
+		return nil, fmt.Errorf("%s is not a national table (see examples/tables): %s", path, filelimit.Shorten(cause))
 	}
 	if t.GetHeader() != nil || t.GetVersion() != 0 || t.GetValidFromUnixNano() != 0 {
 		return nil, fmt.Errorf("%s has a header, a version or a start time; remove them, and give --from when you "+

@@ -21,6 +21,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/lacre-metrology/lacre/audit/feeder"
+	"github.com/lacre-metrology/lacre/internal/formats/yamlfile"
 	"github.com/lacre-metrology/lacre/internal/node/pace"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/config"
@@ -218,7 +219,7 @@ func Detect(text []byte) (string, error) {
 		return "", err
 	}
 	var keys map[string]yaml.Node
-	if err := yaml.Unmarshal(text, &keys); err != nil {
+	if err := yamlfile.Unmarshal(text, &keys); err != nil {
 		return "", cmp.Or(config.Decode(text, new(struct{})), err) // Decode's error includes a remedy
 	}
 	var fit []string

@@ -18,6 +18,7 @@ import (
 	"io"
 
 	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
@@ -67,6 +68,9 @@ func Values(file []byte) ([][]byte, error) {
 		return nil, err
 	}
 	text = bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r"), nil), []byte("\n"), nil)
+	if err := filelimit.CheckJSON(text); err != nil {
+		return nil, err
+	}
 	var values [][]byte
 	for d := json.NewDecoder(bytes.NewReader(text)); ; {
 		var value json.RawMessage

@@ -1,7 +1,6 @@
 package typeapproval
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -51,7 +51,7 @@ func Unscaled(file string) []statement.Question {
 		Scale      *int
 	}
 	var s struct{ Parameters, Values []field }
-	if text, err := userfile.ReadText(file); err != nil || json.Unmarshal(text, &s) != nil {
+	if text, err := userfile.ReadText(file); err != nil || filelimit.UnmarshalJSON(text, &s) != nil {
 		return nil
 	}
 	var steps []string

@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/campaign/page"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 	"github.com/lacre-metrology/lacre/platform/version"
 )
 
@@ -30,6 +31,13 @@ type Approved struct {
 
 // ReadReport reads a report that page.Report.JSON wrote.
 func ReadReport(text []byte) (*Approved, error) {
+	var lists struct{ Criteria json.RawMessage } // the figures stay raw, so they may be dense
+	if err := json.Unmarshal(text, &lists); err != nil {
+		return nil, err
+	}
+	if err := filelimit.CheckJSON(lists.Criteria); err != nil {
+		return nil, fmt.Errorf("its criteria: %w", err)
+	}
 	t := new(Approved)
 	if err := json.Unmarshal(text, t); err != nil {
 		return nil, err
@@ -38,7 +46,7 @@ func ReadReport(text []byte) (*Approved, error) {
 		Seed  uint64 `json:"seed"`
 		Grids []grid `json:"grids"`
 	}
-	if err := json.Unmarshal(t.Campaign.Config, &c); err != nil {
+	if err := filelimit.UnmarshalJSON(t.Campaign.Config, &c); err != nil {
 		return nil, fmt.Errorf("its configuration: %w", err)
 	}
 	t.seed = c.Seed

@@ -6,7 +6,7 @@
 // Invariants:
 //   - an unknown or duplicate key is an error, because a misspelt limit must not mean "no limit";
 //   - for the same reason, a key without a value is an error if its field has the tag "unlimited";
-//   - all errors are reported at once, each with its line or its path;
+//   - errors are reported together, each with its line or its path;
 //   - a field that the file does not mention keeps the value that the caller set (the default).
 package config
 
@@ -16,11 +16,12 @@ import (
 	"fmt"
 	"io"
 	"reflect"
-	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
+	"github.com/lacre-metrology/lacre/internal/formats/yamlfile"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
@@ -63,7 +64,7 @@ func DecodeAt(path string, content []byte, into any) error {
 }
 
 // Decode is like Load for content in memory, but leaves paths as they are written. An empty document changes
-// nothing; a second document is an error. The error joins all problems in line order. Missing values have no line
+// nothing; a second document is an error. The error joins the problems in line order. Missing values have no line
 // and come first.
 func Decode(content []byte, into any) error {
 	content, err := userfile.Text(content)
@@ -71,35 +72,39 @@ func Decode(content []byte, into any) error {
 		return err
 	}
 	content = bytes.ReplaceAll(bytes.ReplaceAll(content, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
-	var document yaml.Node
-	if err := yaml.Unmarshal(content, &document); err != nil && !isTypeError(err) {
+	document, err := yamlfile.Parse(content)
+	if _, beyondLimit := errors.AsType[*yamlfile.LimitError](err); beyondLimit {
+		return err
+	}
+	if err != nil {
 		return notYAML(content, err) // nothing else can be checked
 	}
-	problems := lookalikeProblems(&document)
+	problems := lookalikeProblems(document)
 	if len(problems) > 0 && len(document.Content) == 1 && document.Content[0].Kind != yaml.MappingNode {
 		// A lookalike character, such as a no-break space after a colon, can keep YAML from seeing any keys.
 		return joinByLine(problems, nil)
 	}
-	content, misread := withUnits(content, &document, reflect.TypeOf(into))
+	content, misread := withUnits(content, document, reflect.TypeOf(into))
 	problems = append(problems, misread...)
-	problems = append(problems, emptyEntries(&document)...)
-	problems = append(problems, bareLimits(&document, reflect.TypeOf(into))...)
+	problems = append(problems, emptyEntries(document)...)
+	problems = append(problems, bareLimits(document, reflect.TypeOf(into))...)
 	decoder := yaml.NewDecoder(bytes.NewReader(content))
 	decoder.KnownFields(true)
 	if err := decoder.Decode(into); err != nil && !errors.Is(err, io.EOF) {
 		if !isTypeError(err) {
-			return err
+			return filelimit.ShortenError(err)
 		}
+		reported := linesOf(misread)
 		for _, p := range typeProblems(err) {
-			if !slices.ContainsFunc(misread, func(m problem) bool { return m.line == p.line }) {
+			if !reported[p.line] {
 				problems = append(problems, p)
 			}
 		}
 	}
-	if err := decoder.Decode(new(any)); !errors.Is(err, io.EOF) {
+	if err := decoder.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
 		problems = append(problems, problem{err: errors.New("a second YAML document follows the first, expected one")})
 	}
-	return joinByLine(problems, ruleProblems(&document, violations(reflect.ValueOf(into), "")))
+	return joinByLine(problems, ruleProblems(document, violations(reflect.ValueOf(into), "")))
 }
 
 // emptyEntries finds list entries without a value. The YAML library skips them, and an empty list may mean "all".

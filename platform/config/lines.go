@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 )
 
 // problem is one thing that is wrong with a file.
@@ -99,8 +101,9 @@ func keysOf(node *yaml.Node) []*yaml.Node {
 // error, because that value was never read.
 func joinByLine(types, rules []problem) error {
 	all := slices.Clone(types)
+	unread := linesOf(types)
 	for _, rule := range rules {
-		if rule.line == 0 || !slices.ContainsFunc(types, func(t problem) bool { return t.line == rule.line }) {
+		if rule.line == 0 || !unread[rule.line] {
 			all = append(all, rule)
 		}
 	}
@@ -109,5 +112,14 @@ func joinByLine(types, rules []problem) error {
 	for i, p := range all {
 		failures[i] = p.err
 	}
-	return errors.Join(failures...)
+	return filelimit.Join(failures)
+}
+
+// linesOf returns the set of lines that have a problem.
+func linesOf(problems []problem) map[int]bool {
+	lines := make(map[int]bool)
+	for _, p := range problems {
+		lines[p.line] = true
+	}
+	return lines
 }

@@ -18,48 +18,70 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 )
 
-// yamlLine matches a line as the YAML library counts them. Decode has already replaced carriage returns.
-var yamlLine = regexp.MustCompile(".*?(?:[\n\u0085\u2028\u2029]|$)")
-
 // withUnits rewrites durations, sizes and shares into the form that the YAML library reads. People write 90d, 64MiB
 // and 5% (package notation), and 0 where a comment says "0 means 30s". Line numbers do not change. A value that
 // cannot be parsed is returned as a problem.
 func withUnits(content []byte, document *yaml.Node, into reflect.Type) ([]byte, []problem) {
 	type change struct {
-		at, bytes int // offset and length in the content
-		text      string
+		value *yaml.Node
+		text  string
 	}
 	var changes []change
 	var problems []problem
-	lines := yamlLine.FindAllIndex(content, -1)
 	eachValue(document, into, "", "", func(value *yaml.Node, of reflect.Type, key string, _ reflect.StructTag) {
 		text, err := plainNumber(value, of, key)
 		if err != nil {
 			problems = append(problems, problem{value.Line, fmt.Errorf("line %d: %s: %w", value.Line, key, err)})
 		}
-		if text == "" || value.Line > len(lines) {
-			return
-		}
-		at := lines[value.Line-1][0]
-		for range value.Column - 1 { // the library counts characters
-			_, size := utf8.DecodeRune(content[at:])
-			at += size
-		}
-		written := value.Value
-		if value.Style&(yaml.DoubleQuotedStyle|yaml.SingleQuotedStyle) != 0 && at < len(content) {
-			written = string(content[at]) + written + string(content[at])
-		}
-		if bytes.HasPrefix(content[at:], []byte(written)) {
-			changes = append(changes, change{at, len(written), text})
+		if text != "" {
+			changes = append(changes, change{value, text})
 		}
 	})
-	slices.SortFunc(changes, func(a, b change) int { return cmp.Compare(b.at, a.at) })
-	for i, c := range changes {
-		if i == 0 || c.at != changes[i-1].at { // through an alias, a value can be visited twice
-			content = slices.Concat(content[:c.at], []byte(c.text), content[c.at+c.bytes:])
+	slices.SortFunc(changes, func(a, b change) int {
+		return cmp.Or(cmp.Compare(a.value.Line, b.value.Line), cmp.Compare(a.value.Column, b.value.Column))
+	})
+
+	rewritten := make([]byte, 0, len(content))
+	copied := 0 // the bytes of content that are in rewritten
+	position := cursor{content: content, line: 1, column: 1}
+	for _, c := range changes {
+		at := position.advanceTo(c.value.Line, c.value.Column)
+		written := c.value.Value
+		if c.value.Style&(yaml.DoubleQuotedStyle|yaml.SingleQuotedStyle) != 0 && at < len(content) {
+			written = string(content[at]) + written + string(content[at])
+		}
+		if at >= copied && bytes.HasPrefix(content[at:], []byte(written)) { // a value can be visited twice
+			rewritten = append(rewritten, content[copied:at]...)
+			rewritten = append(rewritten, c.text...)
+			copied = at + len(written)
 		}
 	}
-	return content, problems
+	return append(rewritten, content[copied:]...), problems
+}
+
+// cursor is a position in a file, with lines and characters counted as the YAML library does. Decode has already
+// replaced carriage returns.
+type cursor struct {
+	content      []byte
+	offset       int
+	line, column int // 1-based
+}
+
+// advanceTo moves forward to a position, and returns its offset.
+func (c *cursor) advanceTo(line, column int) int {
+	for c.offset < len(c.content) {
+		if cmp.Or(cmp.Compare(c.line, line), cmp.Compare(c.column, column)) >= 0 {
+			break
+		}
+		r, size := utf8.DecodeRune(c.content[c.offset:])
+		c.offset += size
+		c.column++
+		if strings.ContainsRune("\n\u0085\u2028\u2029", r) {
+			c.line++
+			c.column = 1
+		}
+	}
+	return c.offset
 }
 
 // plainNumber returns a value in the form that the YAML library reads. It returns "" if the value is already in

@@ -55,7 +55,8 @@ func ReadNumbers(text string, o Options) (*Numbers, error) {
 			t.separator = ';'
 		}
 	}
-	if t.rows, err = split(text, t.separator, o.MaxRows, maxHead, true); err != nil {
+	s := splitter{separator: t.separator, maxRows: o.MaxRows, spareRows: maxHead, maxColumns: o.MaxColumns, numbers: true}
+	if t.rows, err = s.split(text); err != nil {
 		return nil, err
 	}
 	all := t.rows
@@ -144,10 +145,7 @@ func (t *table) cutTail() error {
 			t.used = append(t.used, c)
 		}
 	}
-	if len(t.used) > t.MaxColumns {
-		return &Error{Line: rows[0].Line, Reason: fmt.Sprintf("%d columns, want at most %d", len(t.used), t.MaxColumns)}
-	}
-	return nil
+	return checkColumns(rows[0], t.MaxColumns)
 }
 
 // isComment reports whether a line among the numbers that begins with # is a comment. A line with further cells is

@@ -10,22 +10,24 @@
 //   - No row among the numbers is skipped. The reader sets aside only rows above the first row of numbers,
 //     comments, settings beside the numbers, and a footer. It reports the last two.
 //   - Every error names the line and, where applicable, the column and the cell.
-//   - Time and memory grow with the text, whose line length and number of rows are limited.
+//   - Time and memory grow with the text. Its lines, rows and cells are limited while it is read.
 package tabular
 
 import (
-	"encoding/csv"
-	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 )
 
 // MaxLineBytes limits the length of a line. A file with longer lines is not a table.
 const MaxLineBytes = 64 << 10
+
+// maxLines limits the lines of a text, including empty ones.
+const maxLines = 8 << 20
 
 // maxCells limits the cells in a row. Spreadsheets add empty cells, but not that many.
 const maxCells = 1000
@@ -42,9 +44,9 @@ type Error struct {
 
 func (e *Error) Error() string {
 	if e.Column == 0 {
-		return fmt.Sprintf("line %d: %s", e.Line, e.Reason)
+		return fmt.Sprintf("line %d: %s", e.Line, filelimit.Shorten(e.Reason))
 	}
-	return fmt.Sprintf("line %d, column %d: %s", e.Line, e.Column, e.Reason)
+	return fmt.Sprintf("line %d, column %d: %s", e.Line, e.Column, filelimit.Shorten(e.Reason))
 }
 
 // Row is one row of cells, without the space around them.
@@ -71,11 +73,14 @@ func (r Row) width() int {
 	return n
 }
 
-// lines normalises line ends and rejects overlong lines. If the first line is a separator hint for spreadsheets, such
-// as "sep=;", it blanks that line and returns the separator.
+// lines normalises line ends and rejects too many or overlong lines. If the first line is a separator hint for
+// spreadsheets, such as "sep=;", it blanks that line and returns the separator.
 func lines(text string) (_ string, separator rune, err error) {
 	if strings.Contains(text, "\r") {
 		text = strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
+	}
+	if strings.Count(text, "\n") > maxLines {
+		return "", 0, &Error{Line: maxLines + 1, Reason: fmt.Sprintf("more than %d lines; is it the right file?", maxLines)}
 	}
 	number, rest := 1, text
 	for ; len(rest) > MaxLineBytes; number++ {
@@ -92,82 +97,6 @@ func lines(text string) (_ string, separator rune, err error) {
 		return "\n" + rest, r, nil
 	}
 	return text, 0, nil
-}
-
-// split parses the text that lines() returned into rows. If comments is set, lines that begin with # become rows
-// marked as comments, and quotes in them are not interpreted. It allows spare rows beyond maxRows, for titles and
-// footers.
-func split(text string, separator rune, maxRows, spare int, comments bool) ([]Row, error) {
-	var aside []Row
-	if comments && strings.Contains(text, "#") {
-		text, aside = setAside(text, separator)
-		if len(aside) > maxRows+spare {
-			return nil, &Error{Line: aside[maxRows+spare].Line, Reason: fmt.Sprintf("more than %d comments", maxRows)}
-		}
-	}
-	in := csv.NewReader(strings.NewReader(text))
-	in.Comma, in.FieldsPerRecord = separator, -1
-	in.TrimLeadingSpace = separator != '\t' // with tabs, trimming would swallow empty cells
-	var rows []Row
-	for {
-		cells, err := in.Read()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		var parse *csv.ParseError
-		switch {
-		case errors.As(err, &parse) && errors.Is(err, csv.ErrQuote):
-			return nil, &Error{Line: parse.StartLine, Reason: "a quotation mark opens a cell and does not close it; " +
-				"remove it, or write two inside a quoted cell"}
-		case errors.As(err, &parse):
-			return nil, &Error{Line: parse.StartLine, Reason: "a quotation mark is inside a cell; " +
-				"remove it, or quote the cell and double the mark"}
-		case err != nil:
-			return nil, err
-		}
-		line, _ := in.FieldPos(0)
-		if len(cells) > maxCells {
-			return nil, &Error{Line: line, Reason: fmt.Sprintf("it has %d cells, want at most %d; "+
-				"is it the right file?", len(cells), maxCells)}
-		}
-		for i, cell := range cells {
-			cells[i] = strings.TrimSpace(cell)
-		}
-		if strings.Join(cells, "") == "" && (len(cells) == 1 || separator == ' ') {
-			continue // a line of spaces
-		}
-		for len(aside) > 0 && aside[0].Line < line {
-			rows, aside = append(rows, aside[0]), aside[1:]
-		}
-		if rows = append(rows, Row{Line: line, Cells: cells}); len(rows) > maxRows+spare {
-			return nil, &Error{Line: line, Reason: fmt.Sprintf("more than %d rows", maxRows)}
-		}
-	}
-	return append(rows, aside...), nil
-}
-
-// setAside replaces the lines that begin with # by empty lines, and returns them as rows.
-func setAside(text string, separator rune) (string, []Row) {
-	var rows []Row
-	var rest strings.Builder
-	number := 0
-	for line := range strings.Lines(text) {
-		number++
-		if !strings.HasPrefix(line, "#") {
-			rest.WriteString(line)
-			continue
-		}
-		rest.WriteByte('\n')
-		cells := strings.Split(strings.TrimSpace(line), string(separator))
-		if separator == ' ' {
-			cells = strings.Fields(line)
-		}
-		for i, cell := range cells {
-			cells[i] = strings.TrimSpace(cell)
-		}
-		rows = append(rows, Row{Line: number, Cells: cells, comment: true})
-	}
-	return rest.String(), rows
 }
 
 // Texts reads a table of text, such as a list of names. It returns all non-empty rows, without trailing empty
@@ -202,6 +131,9 @@ func Paragraphs(text string, maxRows int) ([]Row, error) {
 	if err != nil {
 		return nil, err
 	}
+	if _, err := countRows(text, maxRows, 0); err != nil { // detecting the separator takes longer
+		return nil, err
+	}
 	if strings.Contains(text, `="`) {
 		text = forcedText.ReplaceAllString(text, "$1$2")
 	}
@@ -220,7 +152,8 @@ func Paragraphs(text string, maxRows int) ([]Row, error) {
 			return nil, err
 		}
 	}
-	rows, err := split(text, separator, maxRows, 0, false)
+	s := splitter{separator: separator, maxRows: maxRows}
+	rows, err := s.split(text)
 	if err != nil {
 		return nil, err
 	}

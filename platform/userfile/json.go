@@ -8,11 +8,20 @@ import (
 	"io"
 	"reflect"
 	"strings"
+
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 )
 
 // JSON decodes one hand-written JSON value. An unknown or repeated key is an error, so that no value is silently
 // ignored. Errors give the line, and the value's name in the file.
 func JSON(text []byte, into any) error {
+	if err := filelimit.CheckJSON(text); err != nil {
+		return err
+	}
+	return filelimit.ShortenError(decodeJSON(text, into))
+}
+
+func decodeJSON(text []byte, into any) error {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	at := func(offset int64) int {

@@ -29,11 +29,7 @@ func Lines(b []byte) (text []byte, changed string, err error) {
 	}
 	step(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), "line ends were changed from LF to CR LF")
 	step(bytes.ReplaceAll(text, []byte("\r"), []byte("\n")), "line ends were changed from LF to CR")
-	lines := bytes.Split(text, []byte("\n"))
-	for i := range lines {
-		lines[i] = bytes.Trim(lines[i], " \t")
-	}
-	step(bytes.Join(lines, []byte("\n")), "blanks were added around lines")
+	step(trimLines(text), "blanks were added around lines")
 	step(bytes.TrimLeft(text, "\n"), "an empty line was added at the beginning")
 	if len(text) == 0 {
 		return text, strings.Join(found, ", "), nil
@@ -45,6 +41,19 @@ func Lines(b []byte) (text []byte, changed string, err error) {
 		step(end, "an empty line was added at the end")
 	}
 	return text, strings.Join(found, ", "), nil
+}
+
+// trimLines returns a text without the blanks around its lines.
+func trimLines(text []byte) []byte {
+	trimmed := make([]byte, 0, len(text))
+	for line := range bytes.Lines(text) {
+		content, ended := bytes.CutSuffix(line, []byte("\n"))
+		trimmed = append(trimmed, bytes.Trim(content, " \t")...)
+		if ended {
+			trimmed = append(trimmed, '\n')
+		}
+	}
+	return trimmed
 }
 
 // Form describes the canonical form of a file in which every byte matters.

@@ -77,6 +77,9 @@ func (p *pack) unmerge(s *Sheet) error {
 			if err := p.widen(s, &rows[j], m.right); err != nil {
 				return err
 			}
+			if err := p.spendText(values[i]); err != nil {
+				return err
+			}
 			rows[j].Cells[m.left-1] = values[i]
 			for column := m.left; column < m.right; column++ {
 				rows[j].Cells[column] = Cell{Covered: true}

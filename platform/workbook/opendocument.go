@@ -84,6 +84,7 @@ func (p *pack) table(s *Sheet, d *xml.Decoder) error {
 // row reads a row to its end, and adds it as many times as it is repeated.
 func (p *pack) row(s *Sheet, d *xml.Decoder, e xml.StartElement, number int) error {
 	before, column := len(s.Rows), 1
+	repeatedRows := times(e, "number-rows-repeated")
 	for {
 		token, err := d.Token()
 		if err != nil {
@@ -109,7 +110,7 @@ func (p *pack) row(s *Sheet, d *xml.Decoder, e xml.StartElement, number int) err
 			if rows == 1 && columns == 1 {
 				continue
 			}
-			bottom := number + max(rows, times(e, "number-rows-repeated")) - 1
+			bottom := number + max(rows, repeatedRows) - 1
 			if err := p.addMerge(s, merge{number, column + i, bottom, column + i + columns - 1}); err != nil {
 				return err
 			}
@@ -120,8 +121,11 @@ func (p *pack) row(s *Sheet, d *xml.Decoder, e xml.StartElement, number int) err
 		return nil
 	}
 	same := s.Rows[before].Cells
-	for i := 1; i < times(e, "number-rows-repeated") && len(s.Rows) <= p.maxRows; i++ {
+	for i := 1; i < repeatedRows && len(s.Rows) <= p.maxRows; i++ {
 		if err := p.spend(s, number+i, len(same), len(same)); err != nil {
+			return err
+		}
+		if err := p.spendText(same...); err != nil {
 			return err
 		}
 		s.Rows = append(s.Rows, Row{Number: number + i, Cells: same})

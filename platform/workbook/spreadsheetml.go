@@ -28,7 +28,7 @@ func (p *pack) spreadsheetML() ([]Sheet, error) {
 		book = "xl/workbook.xml"
 	}
 	var list []listed
-	r := &cellReader{epoch: epoch1900}
+	r := &cellReader{pack: p, epoch: epoch1900}
 	err = p.walk(book, func(_ *xml.Decoder, e xml.StartElement) error {
 		switch e.Name.Local {
 		case "workbookPr":
@@ -171,8 +171,12 @@ func (p *pack) formats(name string) (styles []format, err error) {
 	err = p.walk(name, func(_ *xml.Decoder, e xml.StartElement) error {
 		switch e.Name.Local {
 		case "numFmt":
+			code := attribute(e, "formatCode")
+			if len(code) > maxFormatBytes {
+				return fmt.Errorf("a number format has more than %d bytes", maxFormatBytes)
+			}
 			if !inCells && len(own) < maxStyles {
-				own[attribute(e, "numFmtId")] = parseFormat(attribute(e, "formatCode"))
+				own[attribute(e, "numFmtId")] = parseFormat(code)
 			}
 		case "cellXfs":
 			inCells = true
@@ -198,6 +202,7 @@ func (p *pack) formats(name string) (styles []format, err error) {
 
 // cellReader holds the tables that cells refer to by index.
 type cellReader struct {
+	pack    *pack
 	epoch   time.Time
 	texts   []string
 	formats []format
@@ -310,6 +315,7 @@ func (r *cellReader) cell(d *xml.Decoder, e xml.StartElement, s *Sheet) (cell Ce
 	cell, err = r.value(text, kind, shown)
 	if unit := strings.TrimSpace(shown.after); unit != "" && kind != "" && kind != "n" &&
 		bareNumber.MatchString(cell.Text) {
+		err = r.pack.spendText(cell) // the fault drops the text, but matching it took time
 		cell = Cell{Fault: fmt.Sprintf("%.40q is text, so the unit %.20q of its format does not apply: "+
 			"write it as a number, or with its unit", cell.Text, unit)}
 	}

@@ -9,7 +9,7 @@
 //   - A formula is read as its result. One without a result, or with an error, is refused with its position, and
 //     never treated as an empty cell.
 //   - The file, its parts, sheets, rows, cells and texts are limited in size or number, and so is the unpacked
-//     size.
+//     size. Cells and texts that the file repeats count each time, against an allowance for the bytes read so far.
 package workbook
 
 import (
@@ -19,8 +19,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 )
 
 const (
@@ -36,6 +39,10 @@ const (
 	maxDepth         = 100     // limit on the nesting of elements
 	maxTexts         = 2 << 20
 	maxStyles        = 1 << 16
+	maxParts         = 1 << 16
+	maxTokenBytes    = 4 << 20 // limit on one tag, or on the text between two tags
+	maxAttributes    = 1000    // limit for one tag
+	maxFormatBytes   = 1024    // limit on the code of a number format; Excel allows 255 characters
 )
 
 // Cell is a cell's text.
@@ -86,11 +93,24 @@ func Read(file []byte, maxRows int) ([]Sheet, error) {
 // ReadLeniently is like Read, but returns a cell without a value with its Fault. The caller must refuse each such
 // cell that it uses.
 func ReadLeniently(file []byte, maxRows int) ([]Sheet, error) {
+	if len(file) > MaxFileBytes {
+		return nil, fmt.Errorf("the workbook has %d bytes, want at most %d MiB: save the sheet alone, or as CSV",
+			len(file), MaxFileBytes>>20)
+	}
 	archive, err := zip.NewReader(bytes.NewReader(file), int64(len(file)))
 	if err != nil {
 		return nil, fmt.Errorf("the workbook is damaged: %w; copy the file again", err)
 	}
-	p := &pack{archive: archive, left: maxUnpackedBytes, room: maxCells, maxRows: maxRows}
+	if n := len(archive.File); n > maxParts {
+		return nil, fmt.Errorf("the workbook has %d parts, want at most %d: save the sheet alone, or as CSV", n, maxParts)
+	}
+	p := &pack{archive: archive, maxUnpacked: maxUnpackedBytes, maxRows: maxRows}
+	sheets, err := p.sheets()
+	return sheets, filelimit.ShortenError(err)
+}
+
+// sheets reads the workbook in the format that its parts indicate.
+func (p *pack) sheets() ([]Sheet, error) {
 	switch {
 	case p.find("content.xml") != nil:
 		return p.openDocument()
@@ -102,11 +122,15 @@ func ReadLeniently(file []byte, maxRows int) ([]Sheet, error) {
 
 // pack is a workbook's archive, which consists of several parts.
 type pack struct {
-	archive *zip.Reader
-	left    int64 // remaining budget of bytes to unpack
-	room    int   // remaining budget of cells to keep
-	maxRows int
-	merges  []merge // merged ranges of the sheet that is being read
+	archive     *zip.Reader
+	maxUnpacked int // in bytes
+	maxRows     int
+
+	opened        []*zip.File
+	unpackedBytes int     // read so far
+	cells         int     // kept so far
+	textBytes     int     // in the cells that are kept
+	merges        []merge // merged ranges of the sheet that is being read
 }
 
 func (p *pack) find(name string) *zip.File {
@@ -120,25 +144,6 @@ func (p *pack) find(name string) *zip.File {
 	return nil
 }
 
-// errUnpacked reports that a file unpacks to more than any real table needs.
-var errUnpacked = fmt.Errorf("the workbook unpacks to more than %d MiB: save the sheet alone, or as CSV", maxUnpackedBytes>>20)
-
-// bounded reads a part and charges its bytes to the remaining budget for unpacking.
-type bounded struct {
-	from io.Reader
-	left *int64
-}
-
-// Read implements io.Reader.
-func (b bounded) Read(into []byte) (int, error) {
-	if *b.left <= 0 {
-		return 0, errUnpacked
-	}
-	n, err := b.from.Read(into[:min(int64(len(into)), *b.left)])
-	*b.left -= int64(n)
-	return n, err
-}
-
 // walk calls the callback for each element of a part, starting at the root. The callback may read from the decoder up
 // to the end of that element, but no further.
 func (p *pack) walk(name string, element func(d *xml.Decoder, e xml.StartElement) error) error {
@@ -149,17 +154,21 @@ func (p *pack) walk(name string, element func(d *xml.Decoder, e xml.StartElement
 	if f.UncompressedSize64 > maxUnpackedBytes {
 		return errUnpacked
 	}
+	if slices.Contains(p.opened, f) { // its bytes would add to the allowances twice
+		return fmt.Errorf("the workbook is damaged: it refers to %s twice", name)
+	}
+	p.opened = append(p.opened, f)
 	part, err := f.Open()
 	if err != nil {
 		return fmt.Errorf("the workbook is damaged: %s: %w", name, err)
 	}
 	defer part.Close()
-	if err := walk(bounded{part, &p.left}, element); err != nil {
+	if err := walk(newTokens(part, p), element); err != nil {
 		if errors.Is(err, errStop) {
 			return nil
 		}
 		var plain *CellError
-		if errors.Is(err, errUnpacked) || errors.As(err, &plain) {
+		if errors.Is(err, errUnpacked) || errors.Is(err, errRepeatedText) || errors.As(err, &plain) {
 			return err
 		}
 		return fmt.Errorf("the workbook is damaged: %s: %w", name, err)
@@ -170,29 +179,8 @@ func (p *pack) walk(name string, element func(d *xml.Decoder, e xml.StartElement
 // errStop ends a walk early.
 var errStop = errors.New("enough")
 
-// shallow limits the nesting depth of elements, because the decoder keeps every open element in memory.
-type shallow struct {
-	d     *xml.Decoder
-	depth int
-}
-
-// Token implements xml.TokenReader.
-func (s *shallow) Token() (xml.Token, error) {
-	token, err := s.d.RawToken()
-	switch token.(type) {
-	case xml.StartElement:
-		s.depth++
-	case xml.EndElement:
-		s.depth--
-	}
-	if s.depth > maxDepth {
-		return nil, fmt.Errorf("elements are nested more than %d deep", maxDepth)
-	}
-	return token, err
-}
-
-func walk(part io.Reader, element func(d *xml.Decoder, e xml.StartElement) error) error {
-	d := xml.NewTokenDecoder(&shallow{d: xml.NewDecoder(part)})
+func walk(part xml.TokenReader, element func(d *xml.Decoder, e xml.StartElement) error) error {
+	d := xml.NewTokenDecoder(part)
 	for {
 		token, err := d.Token()
 		if errors.Is(err, io.EOF) {
@@ -228,7 +216,7 @@ type CellError struct {
 }
 
 func (e *CellError) Error() string {
-	return fmt.Sprintf("sheet %q, line %d, column %d: %s", e.Sheet, e.Row, e.Column, e.Reason)
+	return filelimit.Shorten(fmt.Sprintf("sheet %q, line %d, column %d: %s", e.Sheet, e.Row, e.Column, e.Reason))
 }
 
 // put stores a cell in the sheet's last row, first starting a new row if the row number differs.
@@ -250,7 +238,7 @@ func (p *pack) put(s *Sheet, row, column int, c Cell) error {
 		return err
 	}
 	last.Cells[column-1] = c
-	return nil
+	return p.spendText(c)
 }
 
 // parsePosition returns the row number or count in s, or 0 if there is none. It returns maxRowNumber+1 for every larger
@@ -274,13 +262,4 @@ const noResult = "the formula has no result: open the workbook in a spreadsheet 
 // failed returns the cell of a formula whose result is an error, such as #N/A.
 func failed(shown string) Cell {
 	return Cell{Fault: fmt.Sprintf("the formula fails: %.40q; correct it, or write the value", shown)}
-}
-
-// spend counts cells against the bound on all sheets.
-func (p *pack) spend(s *Sheet, row, column, cells int) error {
-	if p.room -= cells; p.room < 0 {
-		return &CellError{s.Name, row, column,
-			fmt.Sprintf("the workbook has more than %d cells: save the sheet alone", maxCells)}
-	}
-	return nil
 }

@@ -278,7 +278,7 @@ func TestSheetsAreBounded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := (&pack{archive: small, left: 500, room: maxCells, maxRows: 10}).openDocument(); !errors.Is(err,
+	if _, err := (&pack{archive: small, maxUnpacked: 500, maxRows: 10}).openDocument(); !errors.Is(err,
 		errUnpacked) {
 		t.Errorf("a file that unpacks to more than the bound: %v", err)
 	}

@@ -53,7 +53,7 @@ func normalise(content []byte) ([]byte, error) {
 	if len(content) > MaxBytes {
 		return nil, fmt.Errorf("it has %d bytes, want at most %d", len(content), MaxBytes)
 	}
-	// userfile.Lines allocates memory for each line, and accepts both line endings.
+	// userfile.Lines accepts both line endings.
 	if bytes.Count(content, []byte("\n")) > maxLines || bytes.Count(content, []byte("\r")) > maxLines {
 		return nil, fmt.Errorf("it has more than %d lines", maxLines)
 	}

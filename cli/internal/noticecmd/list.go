@@ -17,6 +17,9 @@ import (
 // maxListRows limits the rows of a list of measurements.
 const maxListRows = 1_000_000
 
+// maxInvalidRows limits the rows that name no measurement, each of which is reported.
+const maxInvalidRows = 100_000
+
 // listRow is one row of a list of measurements.
 type listRow struct {
 	line    int // line number; 0 if the measurement came from the command line
@@ -96,10 +99,20 @@ func parseList(text string) ([]listRow, error) {
 		rows = rows[at+1:]
 	}
 	var list []listRow
+	invalid := 0
 	for _, r := range rows {
-		if !slices.Equal(r.Cells, header) { // concatenated exports repeat the header
-			list = append(list, columns.parse(r))
+		if slices.Equal(r.Cells, header) { // concatenated exports repeat the header
+			continue
 		}
+		row := columns.parse(r)
+		if row.err != nil {
+			invalid++
+		}
+		if invalid > maxInvalidRows {
+			return nil, fmt.Errorf("more than %d rows name no measurement (line %d: %w); is it the right file?",
+				maxInvalidRows, row.line, row.err)
+		}
+		list = append(list, row)
 	}
 	if header == nil && len(list) > 0 && !slices.ContainsFunc(list, func(l listRow) bool { return l.err == nil }) {
 		return nil, fmt.Errorf(`no header names the columns "meter" and "counter", and no row is METER,COUNTER `+

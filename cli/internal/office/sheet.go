@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/text/usererr"
 	"github.com/lacre-metrology/lacre/operate/batch"
@@ -74,7 +75,7 @@ func (s *submission) headings() func(heading, known string, columns []string) st
 	file := filepath.Join(dir, "lacre", "headings.json")
 	text, err := userfile.ReadText(file)
 	if err = cmp.Or(noDir, err); err == nil {
-		err = json.Unmarshal(text, &stored)
+		err = filelimit.UnmarshalJSON(text, &stored)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.Note(fmt.Sprintf("the remembered headings in %s cannot be read: %v", file, err))

@@ -2,7 +2,6 @@ package operator
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
@@ -211,7 +211,8 @@ func readNews(path string) (*founding.Member, *founding.Book, error) {
 		return nil, nil, err
 	}
 	book := new(founding.Book)
-	if plain, err := userfile.Text(text); err == nil && json.Unmarshal(plain, book) == nil && book.NetworkID != "" {
+	plain, err := userfile.Text(text)
+	if err == nil && filelimit.UnmarshalJSON(plain, book) == nil && book.NetworkID != "" {
 		return nil, book, nil
 	}
 	m, _, err := founding.ReadMember(path)

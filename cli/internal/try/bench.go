@@ -2,7 +2,6 @@ package try
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 	stick "github.com/lacre-metrology/lacre/testbed/bench"
@@ -282,7 +282,7 @@ func newBenchTable(a *base.App) *cobra.Command {
 					return err
 				}
 				r := new(stick.Report)
-				if err := json.Unmarshal(text, r); err != nil {
+				if err := filelimit.UnmarshalJSON(text, r); err != nil {
 					return fmt.Errorf("%s is not a report of \"lacre bench --json\": %w", file, err)
 				}
 				reports = append(reports, r)

@@ -2,12 +2,12 @@ package try
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 	stick "github.com/lacre-metrology/lacre/testbed/bench"
 )
@@ -138,13 +138,13 @@ func planConstants(from string) (stick.Constants, error) {
 	if err != nil {
 		return stick.Constants{}, err
 	}
-	if grid := new(stick.GridReport); json.Unmarshal(text, grid) == nil && grid.Costs != nil {
+	if grid := new(stick.GridReport); filelimit.UnmarshalJSON(text, grid) == nil && grid.Costs != nil {
 		c := stick.DefaultConstants()
 		c.Interval = *grid.Costs
 		return c, nil
 	}
 	r := new(stick.Report)
-	if err := json.Unmarshal(text, r); err != nil {
+	if err := filelimit.UnmarshalJSON(text, r); err != nil {
 		return stick.Constants{}, fmt.Errorf("%s is not a report of \"lacre bench --json\": %w", from, err)
 	}
 	c, err := stick.ConstantsOf(r)

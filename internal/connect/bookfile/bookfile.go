@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
@@ -26,10 +27,10 @@ func Read(dir string, book any) error {
 		return err
 	}
 	if text, err = userfile.Text(text); err == nil { // operators edit addresses by hand
-		err = json.Unmarshal(text, book)
+		err = filelimit.UnmarshalJSON(text, book)
 	}
 	if err == nil { // a later release may add keys, but a repeated key would leave an old pin in force
-		err = userfile.JSON(text, new(any))
+		err = userfile.JSON(text, new(json.RawMessage))
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)

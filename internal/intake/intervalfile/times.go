@@ -35,6 +35,9 @@ func parseStamp(text string) (walltime.Stamp, bool) {
 
 // stampsIn returns the time in a cell, or both times of a period such as "00:00-00:15", or nil.
 func stampsIn(cell string) (stamps []walltime.Stamp) {
+	if cell == "" { // a wide table has millions of these, and the patterns are slow
+		return nil
+	}
 	parts := []string{cell}
 	if m := period.FindStringSubmatch(cell); m != nil {
 		parts = []string{m[1] + m[3], m[2] + m[4]}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signedfile"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -41,7 +42,7 @@ func parseAddressFile(text []byte) (*addressFile, error) {
 		return nil, errors.New("not an address file")
 	}
 	file := &addressFile{signed: signed}
-	if err := json.Unmarshal(signed.Payload, file); err != nil {
+	if err := filelimit.UnmarshalJSON(signed.Payload, file); err != nil {
 		return nil, err
 	}
 	for _, node := range file.Book.Nodes {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signedfile"
@@ -87,7 +88,7 @@ func (d *organisationDir) readPlan() (*nodePlan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := json.Unmarshal(text, plan); err != nil {
+	if err := filelimit.UnmarshalJSON(text, plan); err != nil {
 		return nil, remedy.With(fmt.Errorf("%s is damaged: %w", path, err), `delete it, and repeat "lacre node new"`)
 	}
 	isAbandoned := func(node plannedNode) bool {

@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 	"github.com/lacre-metrology/lacre/internal/review/configdiff"
 	"github.com/lacre-metrology/lacre/internal/system/portable"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
@@ -126,7 +127,7 @@ func (d *organisationDir) readRecovery() (*storedRecovery, error) {
 
 func parseStoredRecovery(text []byte) (*storedRecovery, error) {
 	stored := new(storedRecovery)
-	if err := json.Unmarshal(text, stored); err != nil {
+	if err := filelimit.UnmarshalJSON(text, stored); err != nil {
 		return nil, err
 	}
 	wrapper, err := envelope.Parse(stored.Final)

@@ -48,6 +48,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/platform/durable"
 )
@@ -136,7 +137,7 @@ func decodeManifest(content []byte) (manifest, error) {
 	if strings.TrimSpace(string(sum)) != digest.Plain(text).String() {
 		return m, errors.New("it is damaged: the content does not match its digest")
 	}
-	if err := json.Unmarshal(text, &m); err != nil {
+	if err := filelimit.UnmarshalJSON(text, &m); err != nil {
 		return m, err
 	}
 	if m.Version != manifestVersion {

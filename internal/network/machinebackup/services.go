@@ -8,9 +8,8 @@ import (
 	"regexp"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/lacre-metrology/lacre/audit/feeder"
+	"github.com/lacre-metrology/lacre/internal/formats/yamlfile"
 	"github.com/lacre-metrology/lacre/internal/system/safepath"
 	"github.com/lacre-metrology/lacre/operate/serviceconfig"
 	"github.com/lacre-metrology/lacre/platform/bucket"
@@ -97,7 +96,7 @@ func readService(root, file string) (*service, error) {
 		return nil, err
 	}
 	var tree map[string]any
-	if err := yaml.Unmarshal(text, &tree); err != nil {
+	if err := yamlfile.Unmarshal(text, &tree); err != nil {
 		return nil, err
 	}
 	if len(tree) == 0 {

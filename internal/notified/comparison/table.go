@@ -25,6 +25,8 @@ const (
 
 	maxTitles = 100 // rows that are searched for the header
 	maxFaults = 100
+
+	footerSearchRows = 100 // more than a footer can have
 )
 
 // A Table is a table of reference values whose cells have not been interpreted yet.
@@ -115,17 +117,19 @@ func ReadTable(name string, file []byte, sheet string) (t *Table, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	texts := make([]tabular.Row, len(t.rows))
-	for i, r := range t.rows {
+	last := t.rows[max(len(t.rows)-footerSearchRows, 0):]
+	texts := make([]tabular.Row, len(last))
+	for i, r := range last {
 		texts[i] = tabular.Row{Line: r.line, Cells: r.texts()}
 	}
-	body, footer := tabular.CutFooter(texts, nil)
+	kept, footer := tabular.CutFooter(texts, nil)
+	bodyRows := len(t.rows) - len(last) + len(kept)
 	for i, remark := range footer { // t.rows has no empty row, so each one that is cut has a remark
-		note := footnote{t.rows[len(body)+i], "In the reference table, " + remark + "."}
+		note := footnote{t.rows[bodyRows+i], "In the reference table, " + remark + "."}
 		t.footer = append(t.footer, note)
 		t.remarks = append(t.remarks, note.remark)
 	}
-	t.rows = t.rows[:len(body)]
+	t.rows = t.rows[:bodyRows]
 	return t, nil
 }
 
@@ -148,7 +152,8 @@ func (t *Table) readText(file []byte) error {
 		return err
 	}
 	t.pointIsDecimal = !bytes.ContainsAny(text, ";\t|")
-	for _, r := range rows {
+	for at, r := range rows {
+		rows[at] = tabular.Row{} // so that a large table is not in memory twice
 		cells := make([]workbook.Cell, len(r.Cells))
 		for i, c := range r.Cells {
 			cells[i] = workbook.Cell{Text: c, Fault: tabular.OneLine(c)}

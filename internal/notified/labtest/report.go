@@ -23,6 +23,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 	"github.com/lacre-metrology/lacre/internal/notified/comparison"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -169,7 +170,7 @@ func parse(text []byte) (*Report, error) {
 		return nil, fmt.Errorf("it has more than %s", userfile.Size(maxReportBytes))
 	}
 	r := new(Report)
-	if err := json.Unmarshal(text, r); err != nil {
+	if err := filelimit.UnmarshalJSON(text, r); err != nil {
 		return nil, err
 	}
 	// The decoder ignores unknown members and the case of names, so it could see another report than a reader does.
