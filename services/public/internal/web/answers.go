@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"net/url"
 	"strconv"
 	"sync"
 	"time"
@@ -18,26 +19,57 @@ import (
 // answers returns a handler that responds with the result of the callback, encoded as JSON. A *file is sent unchanged,
 // and a *reason.Error is reported with its reason. A response is cached for the given duration, and is shared by all
 // clients. If the duration is 0, neither the server nor the browser caches it.
-func (s *Server) answers(lasts time.Duration, find func(*http.Request) (any, error)) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if lasts == 0 {
-			ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
-			defer cancel()
-			s.counted.answers.WithLabelValues("ledger").Inc()
-			s.answer(r.WithContext(ctx), find).serve(w, r, "no-store")
-			return
-		}
-		from := "cache"
-		answer := s.fresh.get(r.URL.RequestURI(), lasts, func() *kept {
-			from = "ledger"
-			// All waiting requests share the result, so the lookup must continue if the first one is cancelled.
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), answerTimeout)
-			defer cancel()
-			return s.answer(r.WithContext(ctx), find)
-		})
-		s.counted.answers.WithLabelValues(from).Inc()
-		answer.serve(w, r, maxAge(lasts))
+//
+// The callback and the cache see only the named parameters of the query, so other parameters cannot cause a miss.
+func (s *Server) answers(lasts time.Duration, find func(*http.Request) (any, error), parameters ...string) *route {
+	return &route{server: s, lasts: lasts, find: find, parameters: parameters}
+}
+
+// route is the handler that answers returns.
+type route struct {
+	server     *Server
+	lasts      time.Duration
+	find       func(*http.Request) (any, error)
+	parameters []string
+}
+
+func (h *route) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	s := h.server
+	used := h.usedPart(r.URL)
+	ask := func(ctx context.Context) *kept {
+		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+		defer cancel()
+		request := r.WithContext(ctx)
+		request.URL = used
+		return s.answer(request, h.find)
+	}
+	if h.lasts == 0 {
+		s.counted.answers.WithLabelValues("ledger").Inc()
+		ask(r.Context()).serve(w, r, "no-store")
+		return
+	}
+
+	from := "cache"
+	// Two routes can have the same unescaped path, such as /api/meters/a%2Fdays and /api/meters/a/days.
+	answer := s.fresh.get(r.Pattern+" "+used.RequestURI(), h.lasts, func() *kept {
+		from = "ledger"
+		// All waiting requests share the result, so the lookup must continue if the first one is cancelled.
+		return ask(context.WithoutCancel(r.Context()))
 	})
+	s.counted.answers.WithLabelValues(from).Inc()
+	answer.serve(w, r, maxAge(h.lasts))
+}
+
+// usedPart returns the path and the first value of each of the route's parameters, in one spelling and order.
+func (h *route) usedPart(u *url.URL) *url.URL {
+	given := u.Query()
+	used := url.Values{}
+	for _, name := range h.parameters {
+		if given.Has(name) {
+			used.Set(name, given.Get(name))
+		}
+	}
+	return &url.URL{Path: u.Path, RawQuery: used.Encode()}
 }
 
 func maxAge(lasts time.Duration) string {

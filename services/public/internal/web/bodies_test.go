@@ -37,7 +37,8 @@ func TestAMetersPageNamesWhoDecides(t *testing.T) {
 		if _, err := s.Server.ledger.Wait(t.Context(), s.ledger.Height()); err != nil {
 			t.Fatal(err)
 		}
-		page := get[*meterPage](s, "/api/meters/road-1?"+step) // a new address is not cached
+		s.fresh = newFresh()
+		page := get[*meterPage](s, "/api/meters/road-1")
 		if page.Responsible != responsible {
 			t.Errorf("%s: %q is responsible, want %q", step, page.Responsible, responsible)
 		}

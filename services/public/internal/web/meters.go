@@ -13,12 +13,12 @@ import (
 
 // routesMeters registers the API of the meter and site pages.
 func (s *Server) routesMeters(mux *http.ServeMux) {
-	mux.Handle("GET /api/meters", s.answers(freshFor, s.meters))
-	mux.Handle("GET /api/meters/{id}", s.answers(freshFor, s.meter))
+	mux.Handle("GET /api/meters", s.answers(freshFor, s.meters, "q", "light", "page"))
+	mux.Handle("GET /api/meters/{id}", s.answers(freshFor, s.meter, "at", "from", "until"))
 	mux.Handle("GET /api/meters/{id}/days", s.answers(freshFor, s.days))
 	mux.Handle("GET /api/days/{day}/challenged", s.answers(freshFor, s.challenged))
 	mux.Handle("GET /api/instruments", s.answers(freshFor, s.instruments))
-	mux.Handle("GET /api/sites", s.answers(freshFor, s.sites))
+	mux.Handle("GET /api/sites", s.answers(freshFor, s.sites, "q", "page"))
 }
 
 const (

@@ -195,10 +195,17 @@ func TestOpenAPIHasExactlyTheServersRoutes(t *testing.T) {
 	for path, operations := range d.Paths {
 		for method, operation := range operations {
 			method = strings.ToUpper(method)
-			_, pattern := s.inside.(*http.ServeMux).Handler(httptest.NewRequestWithContext(t.Context(), method,
+			handler, pattern := s.inside.(*http.ServeMux).Handler(httptest.NewRequestWithContext(t.Context(), method,
 				pathParameter.ReplaceAllString(path, "x"), nil))
 			if documented[pattern] = true; pattern != method+" "+path && pattern != "GET /daily/{path...}" {
 				t.Errorf("%s %s is documented, but is served by %q", method, path, pattern)
+			}
+			var used []string
+			if cached, ok := handler.(*route); ok {
+				used = slices.Sorted(slices.Values(cached.parameters))
+			}
+			if described := d.queryParameters(operation); !slices.Equal(used, described) {
+				t.Errorf("%s uses the parameters %q, but is documented with %q", path, used, described)
 			}
 			for _, match := range pathParameter.FindAllStringSubmatch(path, -1) {
 				if !d.hasParameter(operation, match[1], "path") {
@@ -211,6 +218,17 @@ func TestOpenAPIHasExactlyTheServersRoutes(t *testing.T) {
 		t.Errorf("the server has\n%q\nand openapi.yaml has\n%q", slices.Sorted(maps.Keys(registered)),
 			slices.Sorted(maps.Keys(documented)))
 	}
+}
+
+// queryParameters returns the sorted names of an operation's query parameters.
+func (d *apiDocument) queryParameters(o apiOperation) (names []string) {
+	for _, p := range o.Parameters {
+		if p = d.Components.Parameters[refName(p.Ref)]; p.In == "query" {
+			names = append(names, p.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 func (d *apiDocument) hasParameter(o apiOperation, name, in string) bool {

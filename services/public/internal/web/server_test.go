@@ -114,6 +114,35 @@ func TestVisitorsShareAnAnswer(t *testing.T) {
 	}
 }
 
+func TestTheCacheIgnoresWhatARouteDoesNotUse(t *testing.T) {
+	s := newSite(t, nil)
+	asked := 0
+	find := func(r *http.Request) (any, error) {
+		asked++
+		return fmt.Sprint(asked, " ", r.PathValue("id"), " ", r.URL.Query()), nil
+	}
+	mux := http.NewServeMux()
+	mux.Handle("GET /x/{id}", s.answers(time.Hour, find, "a", "b"))
+	mux.Handle("GET /x/{id}/y", s.answers(time.Hour, find))
+	for _, c := range []struct{ target, want string }{
+		{"/x/m?c=1", "1 m map[]"},
+		{"/x/m", "1 m map[]"},
+		{"/%78/%6d?", "1 m map[]"},
+		{"/x/m?a=1&b=2", "2 m map[a:[1] b:[2]]"},
+		{"/x/m?c=3&b=%32&a=1&a=4", "2 m map[a:[1] b:[2]]"},
+		{"/x/m?a=", "3 m map[a:[]]"},
+		{"/x/m%3Fa=", "4 m?a= map[]"},
+		{"/x/m%2Fy", "5 m/y map[]"},
+		{"/x/m/y?a=1", "6 m map[]"},
+	} {
+		w := httptest.NewRecorder()
+		mux.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, c.target, nil))
+		if got := strings.Trim(w.Body.String(), `"`); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.target, got, c.want)
+		}
+	}
+}
+
 func TestKeptAnswersAreBounded(t *testing.T) {
 	f := newFresh()
 	ask := func() *kept { return &kept{body: &body{plain: make([]byte, 1<<20)}, status: http.StatusOK} }

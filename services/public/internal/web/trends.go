@@ -23,9 +23,11 @@ import (
 // Every figure is copied from one meter's daily file. In particular, there are no values for a site as a whole or for
 // a period longer than a day: subtracting the published meters or days from those would reveal the withheld ones.
 func (s *Server) routesTrends(mux *http.ServeMux) {
-	mux.Handle("GET /api/trends", s.answers(time.Minute, func(r *http.Request) (any, error) { return s.trends(r) }))
-	mux.Handle("GET /api/trends/days.csv", s.answers(time.Minute, s.trendsCSV("days", dayRows)))
-	mux.Handle("GET /api/trends/hours.csv", s.answers(time.Minute, s.trendsCSV("hours", hourRows)))
+	parameters := []string{"meter", "site", "weeks", "until"}
+	asJSON := func(r *http.Request) (any, error) { return s.trends(r) }
+	mux.Handle("GET /api/trends", s.answers(time.Minute, asJSON, parameters...))
+	mux.Handle("GET /api/trends/days.csv", s.answers(time.Minute, s.trendsCSV("days", dayRows), parameters...))
+	mux.Handle("GET /api/trends/hours.csv", s.answers(time.Minute, s.trendsCSV("hours", hourRows), parameters...))
 }
 
 // A request reads the index and at most 7*maxWeeks*maxTrendMeters small files, however old or large the network is.
