@@ -62,6 +62,9 @@ func (a Allow) check(services map[string]grpc.ServiceInfo) error {
 	return errors.Join(failures...)
 }
 
+// isPublic reports whether every caller may call the method.
+func (a Allow) isPublic(method string) bool { return slices.Contains(a[method], identity.RolePublic) }
+
 // proxyHint is part of the refusal of an unknown caller, so that clients of every release show it.
 const proxyHint = " (a proxy that terminates TLS would hide the caller's own key)"
 
@@ -69,8 +72,7 @@ const proxyHint = " (a proxy that terminates TLS would hide the caller's own key
 // and the caller's role, or names the statement that ended the registration of the caller's key.
 func (a Allow) authorise(method string, caller identity.Peer, registry identity.Registry) error {
 	roles := a[method]
-	if slices.Contains(roles, identity.RolePublic) ||
-		(caller.Role != identity.RolePublic && slices.Contains(roles, caller.Role)) {
+	if a.isPublic(method) || slices.Contains(roles, caller.Role) {
 		return nil
 	}
 	who := "the caller presented no certificate" + proxyHint

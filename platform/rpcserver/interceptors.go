@@ -72,25 +72,30 @@ func (s *Server) mapError(ctx context.Context, method string, err error) error {
 	return mapped
 }
 
-func (s *Server) admitUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo,
-	next grpc.UnaryHandler) (any, error) {
-	if err := s.allow.authorise(info.FullMethod, PeerFrom(ctx), s.options.Registry); err != nil {
-		return nil, err
-	}
-	return next(ctx, request)
-}
-
 func (s *Server) admitStream(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo,
 	next grpc.StreamHandler) error {
-	spki, shown := shownKey(stream.Context())
-	admitted := &admittedStream{ServerStream: stream, authorise: func() error {
-		return s.allow.authorise(info.FullMethod, holder(s.options.Registry, spki, shown), s.options.Registry)
-	}}
-	admitted.versioned, _ = s.options.Registry.(identity.Versioned)
-	if err := admitted.authorise(); err != nil {
+	admitted, err := s.admit(stream.Context(), info.FullMethod)
+	if err != nil {
 		return err
 	}
-	return next(server, admitted)
+	return next(server, &admittedStream{ServerStream: stream, server: s, admitted: admitted})
+}
+
+// admit authorises a call that has just begun.
+func (s *Server) admit(ctx context.Context, method string) (*admission, error) {
+	registry := s.options.Registry
+	caller := PeerFrom(ctx)
+	if err := s.allow.authorise(method, caller, registry); err != nil {
+		return nil, err
+	}
+	if s.allow.isPublic(method) {
+		return &admission{}, nil
+	}
+	a := &admission{authorise: func() error {
+		return s.allow.authorise(method, holder(registry, caller.SPKI, true), registry)
+	}}
+	a.versioned, _ = registry.(identity.Versioned)
+	return a, nil
 }
 
 // boundUnary gives every unary call a deadline a little before the caller's.
@@ -134,40 +139,46 @@ func perCall(intercept grpc.StreamServerInterceptor) grpc.StreamServerIntercepto
 	}
 }
 
-// admittedStream authorises every message again, because a registration may end while a stream is open. With a
+// admission authorises every message of a call again, because a registration may end while the call is open. With a
 // versioned registry it does so only when the version has changed.
-type admittedStream struct {
-	grpc.ServerStream
-	authorise func() error
+type admission struct {
+	authorise func() error       // nil if the method is public
 	versioned identity.Versioned // nil if the registry is not versioned
 
 	received, sent digest.Digest // registry version at the last authorisation; one for each direction's goroutine
 }
 
-func (s *admittedStream) admit(under *digest.Digest) error {
-	if s.versioned == nil {
-		return s.authorise()
+func (a *admission) renew(under *digest.Digest) error {
+	if a.authorise == nil {
+		return nil
 	}
-	now := s.versioned.Version()
+	if a.versioned == nil {
+		return a.authorise()
+	}
+	now := a.versioned.Version()
 	if now == *under {
 		return nil
 	}
-	if err := s.authorise(); err != nil {
+	if err := a.authorise(); err != nil {
 		return err
 	}
 	*under = now
 	return nil
 }
 
+// admittedStream checks every message of a stream.
+type admittedStream struct {
+	grpc.ServerStream
+	server   *Server
+	admitted *admission
+}
+
 func (s *admittedStream) RecvMsg(message any) error {
-	if err := s.ServerStream.RecvMsg(message); err != nil {
-		return err
-	}
-	return s.admit(&s.received)
+	return s.server.receive(s.Context(), s.admitted, s.ServerStream.RecvMsg, message)
 }
 
 func (s *admittedStream) SendMsg(message any) error {
-	if err := s.admit(&s.sent); err != nil {
+	if err := s.admitted.renew(&s.admitted.sent); err != nil {
 		return err
 	}
 	return s.ServerStream.SendMsg(message)

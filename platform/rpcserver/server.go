@@ -9,7 +9,9 @@
 //     method;
 //   - the caller's role is looked up in the registry for each call and each message of a stream, so that a
 //     revocation also affects established connections;
-//   - nothing is decoded beyond the size limit, and no handler runs for a caller that is not allowed;
+//   - no message is read from a caller that is not allowed, and none is decoded before its bytes and its elements
+//     have been counted;
+//   - a caller without a registered key has lower limits, on each message and on its connection;
 //   - every error sent to a caller has passed through package rpcerror.
 package rpcserver
 
@@ -26,8 +28,11 @@ import (
 	"github.com/grpc-ecosystem/go-grpc-middleware/v2/interceptors/logging"
 	"github.com/grpc-ecosystem/go-grpc-middleware/v2/interceptors/recovery"
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/time/rate"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/encoding"
+	protocodec "google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/health"
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
@@ -52,6 +57,9 @@ type Config struct {
 // DefaultMaxMessageBytes is the message size limit if neither the configuration nor the service sets one. It fits a
 // submission of a few hundred records with their raw vectors.
 const DefaultMaxMessageBytes = 16 << 20
+
+// maxHeaderBytes limits the headers of a call, which gRPC decodes before the caller can be authorised.
+const maxHeaderBytes = 64 << 10
 
 // Validate reports every invalid field.
 func (c Config) Validate() error {
@@ -105,6 +113,7 @@ type Server struct {
 	draining chan struct{} // closed when Run begins to stop
 	metrics  *grpcprometheus.ServerMetrics
 	refused  *prometheus.CounterVec
+	heavy    *rate.Limiter // paces the heavy messages of anonymous callers
 }
 
 // New returns a server that is already listening, so that Addr is known before Run. It serves nothing until Run.
@@ -118,7 +127,8 @@ func New(config Config, options Options) (*Server, error) {
 	}
 	options.Logger = cmp.Or(options.Logger, slog.Default())
 	s := &Server{config: config.withDefaults(), options: options, allow: options.Allow.clone(),
-		health: health.NewServer(), draining: make(chan struct{})}
+		health: health.NewServer(), draining: make(chan struct{}),
+		heavy: rate.NewLimiter(heavyWeightPerSecond, heavyWeightBurst)}
 	s.metrics = grpcprometheus.NewServerMetrics(grpcprometheus.WithServerHandlingTimeHistogram())
 	s.refused = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "lacre_rpc_refusals_total", Help: "Calls refused since the start, by reason.",
@@ -142,7 +152,7 @@ func New(config Config, options Options) (*Server, error) {
 }
 
 // serverOptions returns the gRPC options. The interceptors are, from the outermost: identification, metrics,
-// logging, error mapping, authorisation, deadline, and panic recovery.
+// logging, error mapping, panic recovery and authorisation. For a unary call, guardUnary does the last.
 func (s *Server) serverOptions() []grpc.ServerOption {
 	logger := callLogger(s.options.Logger)
 	loggingOptions := []logging.Option{
@@ -160,7 +170,9 @@ func (s *Server) serverOptions() []grpc.ServerOption {
 		handshake, pings = 30*time.Second, keepalive.ServerParameters{Time: 5 * time.Minute, Timeout: time.Minute}
 	}
 	return append(window,
-		grpc.Creds(credentials.NewTLS(s.options.Node.ServerTLS())),
+		grpc.Creds(boundedCredentials{credentials.NewTLS(s.options.Node.ServerTLS()), s}),
+		grpc.ForceServerCodecV2(rawCodec{encoding.GetCodecV2(protocodec.Name)}),
+		grpc.MaxHeaderListSize(maxHeaderBytes),
 		// TLS already buffers a partly read record. A second buffer for each connection would only add a copy.
 		grpc.ReadBufferSize(0),
 		grpc.MaxRecvMsgSize(s.config.MaxMessageBytes),
@@ -177,8 +189,6 @@ func (s *Server) serverOptions() []grpc.ServerOption {
 			s.metrics.UnaryServerInterceptor(),
 			logging.UnaryServerInterceptor(logger, loggingOptions...),
 			s.mapUnary,
-			s.admitUnary,
-			s.boundUnary,
 			recovery.UnaryServerInterceptor(onPanic),
 		),
 		grpc.ChainStreamInterceptor(
@@ -186,15 +196,15 @@ func (s *Server) serverOptions() []grpc.ServerOption {
 			perCall(s.metrics.StreamServerInterceptor()),
 			perCall(logging.StreamServerInterceptor(logger, loggingOptions...)),
 			s.mapStream,
-			s.admitStream,
 			recovery.StreamServerInterceptor(onPanic),
+			s.admitStream,
 		),
 	)
 }
 
 // RegisterService makes Server a grpc.ServiceRegistrar: pb.RegisterXServer(server, impl).
 func (s *Server) RegisterService(desc *grpc.ServiceDesc, implementation any) {
-	s.grpc.RegisterService(desc, implementation)
+	s.grpc.RegisterService(s.guarded(*desc), implementation)
 }
 
 // Addr returns the address on which the server listens.
@@ -261,9 +271,9 @@ func (s *Server) Run(ctx context.Context) error {
 // registerBuiltIn adds health and reflection, and opens them to everybody. They are serving until the server stops.
 func (s *Server) registerBuiltIn() {
 	before := s.grpc.GetServiceInfo()
-	healthv1.RegisterHealthServer(s.grpc, &watchedHealth{Server: s.health, draining: s.draining})
+	healthv1.RegisterHealthServer(s, &watchedHealth{Server: s.health, draining: s.draining})
 	if !s.config.WithoutReflection {
-		reflection.Register(s.grpc)
+		reflection.Register(s.grpc) // it has only streams, which the interceptors guard
 	}
 	for service, info := range s.grpc.GetServiceInfo() {
 		if _, own := before[service]; own {

@@ -109,14 +109,19 @@ type network struct {
 	stop                                 func() error // stops the server and returns what Run returned
 }
 
-func serve(t *testing.T, service *ledger, adapt ...func(*rpcserver.Config)) *network {
-	t.Helper()
+func newNetwork(t *testing.T) *network {
 	n := &network{t: t, server: node(t, 1), gateway: node(t, 2), endorser: node(t, 3), forgotten: node(t, 4),
 		metrics: prometheus.NewRegistry(), log: &lockedBuffer{}}
 	n.registry = &registry{peers: identity.NewStaticRegistry(
 		identity.Peer{ID: "g1", Organisation: "acme", Role: identity.RoleGateway, SPKI: n.gateway.SPKI()},
 		identity.Peer{ID: "e1", Organisation: "bolt", Role: identity.RoleEndorser, SPKI: n.endorser.SPKI()},
 	)}
+	return n
+}
+
+func serve(t *testing.T, service *ledger, adapt ...func(*rpcserver.Config)) *network {
+	t.Helper()
+	n := newNetwork(t)
 	config := rpcserver.Config{Listen: "127.0.0.1:0", MaxMessageBytes: maxMessageBytes}
 	for _, change := range adapt {
 		change(&config)
@@ -131,6 +136,12 @@ func serve(t *testing.T, service *ledger, adapt ...func(*rpcserver.Config)) *net
 		t.Fatal(err)
 	}
 	ledgerv1.RegisterLedgerServiceServer(server, service)
+	n.run(server)
+	return n
+}
+
+// run serves until the test ends.
+func (n *network) run(server *rpcserver.Server) {
 	n.rpc = server
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
@@ -139,12 +150,11 @@ func serve(t *testing.T, service *ledger, adapt ...func(*rpcserver.Config)) *net
 		cancel()
 		return <-ended
 	})
-	t.Cleanup(func() {
+	n.t.Cleanup(func() {
 		if err := n.stop(); err != nil {
-			t.Errorf("server: %v", err)
+			n.t.Errorf("server: %v", err)
 		}
 	})
-	return n
 }
 
 func node(t *testing.T, seed byte) *identity.Node {

@@ -1,0 +1,116 @@
+package rpcserver
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+
+	"golang.org/x/net/http2"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
+)
+
+// listed returns the number of elements in all lists of a decoded message.
+func listed(m protoreflect.Message) (n int) {
+	for field, value := range m.Range {
+		switch {
+		case field.IsList():
+			n += value.List().Len()
+		case field.Message() != nil:
+			n += listed(value.Message())
+		}
+	}
+	return n
+}
+
+// FuzzElementCounter checks that the counter accepts every small message that decodes, and misses no element.
+func FuzzElementCounter(f *testing.F) {
+	requests := []proto.Message{
+		&ledgerv1.ListEventsRequest{PageToken: "a", Indices: []uint64{1, 300, 1 << 60}},
+		&ledgerv1.GetRegisterProofRequest{Ranges: []*ledgerv1.KeyRange{{From: []byte("a")}, {}}},
+		&replicav1.ForwardRequest{Submit: &ledgerv1.SubmitRequest{Records: [][]byte{{1}, {}}}},
+	}
+	for _, request := range requests {
+		wire, err := proto.Marshal(request)
+		if err != nil {
+			f.Fatal(err)
+		}
+		f.Add(wire)
+	}
+	f.Add([]byte{0x20, 1, 0x22, 1, 2, 0x7b, 0x08, 1, 0x7c}) // a list that is only partly packed, and a group
+	f.Fuzz(func(t *testing.T, wire []byte) {
+		for _, request := range requests {
+			decoded := request.ProtoReflect().New()
+			counter := elementCounter{maxTextBytes: len(wire)}
+			err := counter.count(wire, decoded.Descriptor())
+			if proto.Unmarshal(wire, decoded.Interface()) != nil || counter.elements > maxElements {
+				continue
+			}
+			if err != nil || counter.elements < listed(decoded) {
+				t.Fatalf("counted %d elements of %d: %v", counter.elements, listed(decoded), err)
+			}
+		}
+	})
+}
+
+// FuzzFrameScanner checks that the frames do not depend on how the bytes are split into reads.
+func FuzzFrameScanner(f *testing.F) {
+	var frames bytes.Buffer
+	framer := http2.NewFramer(&frames, nil)
+	framer.WriteSettings()
+	framer.WriteData(1, true, make([]byte, 300))
+	framer.WriteRSTStream(1, http2.ErrCodeCancel)
+	f.Add(frames.Bytes(), uint8(0))
+	f.Add(frames.Bytes(), uint8(9))
+	f.Fuzz(func(t *testing.T, wire []byte, size uint8) {
+		var want, got []frame
+		for rest := wire; len(rest) >= frameHeaderBytes; {
+			h, _ := http2.ReadFrameHeader(bytes.NewReader(rest))
+			want = append(want, frame{length: int(h.Length), kind: byte(h.Type), flags: byte(h.Flags), stream: h.StreamID})
+			rest = rest[min(len(rest), frameHeaderBytes+int(h.Length)):]
+		}
+		var scanner frameScanner
+		for part := range slices.Chunk(wire, int(size)+1) {
+			scanner.scan(part, func(f frame) { got = append(got, f) })
+		}
+		if !slices.Equal(got, want) {
+			t.Fatalf("got %v, want %v", got, want)
+		}
+	})
+}
+
+func TestEveryEndOfACallReleasesItsBytes(t *testing.T) {
+	calls := newOpenCalls()
+	calls.received([]byte(http2.ClientPreface))
+	client := http2.NewFramer(writerFunc(func(p []byte) { calls.received(p) }), nil)
+	server := http2.NewFramer(writerFunc(calls.sent), nil)
+	ends := []func(stream uint32){
+		func(stream uint32) { client.WriteRSTStream(stream, http2.ErrCodeCancel) },
+		func(stream uint32) { server.WriteRSTStream(stream, http2.ErrCodeRefusedStream) },
+		func(stream uint32) { server.WriteHeaders(http2.HeadersFrameParam{StreamID: stream, EndStream: true}) },
+	}
+	for i, end := range ends {
+		stream := uint32(2*i + 1)
+		client.WriteHeaders(http2.HeadersFrameParam{StreamID: stream})
+		client.WriteData(stream, false, []byte{0})
+		server.WriteHeaders(http2.HeadersFrameParam{StreamID: stream})
+		if calls.total < 100 {
+			t.Errorf("end %d: an open call's frame of one byte counts %d, want its cost in memory", i, calls.total)
+		}
+		end(stream)
+		client.WriteData(stream, false, []byte{0}) // was in flight
+		if calls.total != 0 || len(calls.bytes) != 0 {
+			t.Errorf("end %d: %d bytes of %d calls remain", i, calls.total, len(calls.bytes))
+		}
+	}
+}
+
+type writerFunc func([]byte)
+
+func (w writerFunc) Write(p []byte) (int, error) {
+	w(p)
+	return len(p), nil
+}
