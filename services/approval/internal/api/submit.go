@@ -151,6 +151,9 @@ func (s *Server) dryRun(ctx context.Context, leaves [][]byte) (*ledgerv1.SubmitR
 // It rejects two statements on one subject. The ledger recognises only a subject's newest statement as a duplicate,
 // so a repeated call, or the second replica that is asked, would report the first of the two as refused.
 func parseAll(files [][]byte) (outcomes []*approvalv1.StatementOutcome, statements []*statement, err error) {
+	if err := checkStructure(files); err != nil {
+		return nil, nil, err
+	}
 	subjects := make(map[string]int, len(files))
 	for i, file := range files {
 		st, err := parse(file)
