@@ -343,6 +343,11 @@ fleet: ## measure audit, affected and FollowAll on a ledger of METERS (default: 
 join: ## join a replica to a ledger of MEASUREMENTS (default: a million), by replay and from a snapshot; takes several minutes
 	LACRE_JOIN='$(MEASUREMENTS)' go test -v -count=1 -timeout 4h -run TestJoiningALargeLedger ./services/ledger
 
+.PHONY: flood
+flood: build ## measure the latency at 170/s beside floods of the costliest anonymous calls; takes about three minutes
+	PATH='$(CURDIR)/bin':$$PATH go test -vet=off -v -count=1 -timeout 30m -run TestFlood ./testbed/bench \
+		-flood $(or $(WINDOW),30s) $(TESTFLAGS)
+
 .PHONY: soak
 soak: build ## check that no process grows over SOAK measurements (default: ten million, which takes an hour and 40 GB of disk)
 	PATH='$(CURDIR)/bin':$$PATH go test -vet=off -v -count=1 -timeout 0 -run TestSoak ./testbed/bench \
