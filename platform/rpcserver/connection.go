@@ -1,6 +1,6 @@
 package rpcserver
 
-// gRPC has one size limit for all callers, and it applies to each call separately. This file bounds what the open calls
+// gRPC has one size limit for all callers, which applies to each call separately. This file bounds what the open calls
 // of an anonymous connection have sent in total. It reads only the headers of HTTP/2 frames (RFC 9113, section 4.1).
 
 import (

@@ -12,12 +12,14 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/mem"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -35,8 +37,8 @@ const (
 	// A weight estimates the cost of a message's bytes, or of its elements. Anonymous messages share
 	// heavyWeightPerSecond for weights above maxLightWeight. A suspension or an audit's call is lighter, and never waits.
 	elementWeight        = 128
-	maxLightWeight       = 1 << 20
-	heavyWeightPerSecond = 16 << 20
+	maxLightWeight       = 256 << 10
+	heavyWeightPerSecond = 8 << 20
 	heavyWeightBurst     = 32 << 20
 )
 
@@ -57,12 +59,29 @@ func (s *Server) guardUnary(method string, handler grpc.MethodHandler) grpc.Meth
 		return intercept(ctx, nil, info, func(ctx context.Context, _ any) (any, error) {
 			admitted, err := s.admit(ctx, method)
 			if err != nil {
+				discardUpload(ctx, read)
 				return nil, err
 			}
 			decode := func(request any) error { return s.receive(ctx, admitted, read, request) }
 			return handler(server, ctx, decode, s.boundUnary)
 		})
 	}
+}
+
+// discardUpload lets a plain HTTP client finish sending a request that is already refused, and drops the bytes. gRPC
+// resets a stream that it answers early, and curl 7.88 then shows no answer. Such a client states the length of its
+// request, which gRPC libraries do not.
+func discardUpload(ctx context.Context, read func(any) error) {
+	stated := metadata.ValueFromIncomingContext(ctx, "content-length")
+	if len(stated) != 1 || isCompressed(ctx) {
+		return
+	}
+	if length, err := strconv.Atoi(stated[0]); err != nil || length > maxAnonymousBytes {
+		return
+	}
+	var raw rawMessage
+	_ = read(&raw) // the call fails in any case
+	raw.data.Free()
 }
 
 // receive reads the next message of a call with the function read, and decodes it into request.

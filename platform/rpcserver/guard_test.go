@@ -3,8 +3,10 @@ package rpcserver_test
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"io"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -159,6 +161,33 @@ func TestN1_ARevocationStopsARequestThatArrivesLater(t *testing.T) {
 	_ = stream.CloseSend()
 	if err := stream.RecvMsg(nil); reason.Of(err) != reason.PermissionDenied {
 		t.Fatalf("got %v, want PERMISSION_DENIED", err)
+	}
+}
+
+func TestAPlainHTTPClientFinishesItsUploadAndGetsTheRefusal(t *testing.T) {
+	n := serveAll(t, identity.RoleGateway)
+	const size = 8 << 20
+	body := binary.BigEndian.AppendUint32([]byte{0}, size)
+	upload := bytes.NewReader(append(body, bytes.Repeat(field(1, nil), size/2)...))
+	address := "https://" + n.rpc.Addr().String() + submit
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, address, upload)
+	if err != nil {
+		t.Fatal(err)
+	}
+	request.Header.Set("Content-Type", "application/grpc")
+	transport := &http.Transport{ForceAttemptHTTP2: true,
+		TLSClientConfig: identity.AnonymousTLS(identity.Pin(n.server.SPKI()))}
+	defer transport.CloseIdleConnections()
+
+	var response *http.Response
+	cost := allocated(func() { response, err = transport.RoundTrip(request) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	response.Body.Close() // waits until the transport has stopped reading the upload
+	refusal := response.Header.Get("Grpc-Message")
+	if !strings.HasPrefix(refusal, "PERMISSION_DENIED") || upload.Len() > 0 || cost > 2*size {
+		t.Fatalf("got %q with %d bytes unsent, after allocating %d bytes", refusal, upload.Len(), cost)
 	}
 }
 

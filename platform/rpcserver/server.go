@@ -9,7 +9,7 @@
 //     method;
 //   - the caller's role is looked up in the registry for each call and each message of a stream, so that a
 //     revocation also affects established connections;
-//   - no message is read from a caller that is not allowed, and none is decoded before its bytes and its elements
+//   - a caller is authorised before its message is read, and no message is decoded before its bytes and its elements
 //     have been counted;
 //   - a caller without a registered key has lower limits, on each message and on its connection;
 //   - every error sent to a caller has passed through package rpcerror.

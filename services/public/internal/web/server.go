@@ -8,7 +8,7 @@
 //   - Visitors' addresses and notice codes are never logged or stored.
 //   - An answer that reads the ledger states the time of a verified certificate for what was read.
 //   - Regardless of the number of visitors, the replicas receive few concurrent calls, and a query is not repeated
-//     while its response is cached.
+//     while its response is cached. Parameters that a route does not use make no difference.
 package web
 
 import (
