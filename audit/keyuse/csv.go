@@ -1,10 +1,10 @@
 package keyuse
 
 import (
-	"encoding/json"
 	"io"
 	"strconv"
 
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/table"
 )
 
@@ -26,7 +26,7 @@ func CSV(w io.Writer) (write func(*Use) error, flush func() error) {
 // JSON returns a function that writes each use as a JSON object on its own
 // line.
 func JSON(w io.Writer) func(*Use) error {
-	encoder := json.NewEncoder(w)
+	encoder := escape.NewEncoder(w)
 	encoder.SetEscapeHTML(false)
 	return func(u *Use) error { return encoder.Encode(u) }
 }

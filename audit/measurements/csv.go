@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/table"
 )
 
@@ -164,7 +165,7 @@ type JSON struct{ encoder *json.Encoder }
 
 // NewJSON returns a JSON that writes to w.
 func NewJSON(w io.Writer) *JSON {
-	j := &JSON{json.NewEncoder(w)}
+	j := &JSON{escape.NewEncoder(w)}
 	j.encoder.SetEscapeHTML(false)
 	return j
 }

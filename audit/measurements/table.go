@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 )
 
 // Table writes rows as a human-readable table. It shows the values whose uncertainty the module states, or all
@@ -47,7 +48,7 @@ const (
 func (t *Table) Write(r *Row) error {
 	var b strings.Builder
 	if t.columns == nil && r.Development != "" {
-		fmt.Fprintf(&b, "NO REAL MEASUREMENTS: %s\n", r.Development)
+		escape.Fprintf(&b, "NO REAL MEASUREMENTS: %s\n", r.Development)
 	}
 	if r.Basis != nil && r.Meter != t.meter {
 		if t.columns != nil {
@@ -57,7 +58,7 @@ func (t *Table) Write(r *Row) error {
 		t.columns = nil
 		t.widths = nil
 		t.caveats = ""
-		fmt.Fprintf(&b, "meter %s, %s", r.Meter, r.Basis)
+		escape.Fprintf(&b, "meter %s, %s", r.Meter, r.Basis)
 		b.WriteByte('\n')
 	}
 	upgraded := !slices.Equal(r.Fields, t.fields) && !slices.Equal(shown(r), t.columns)
@@ -81,7 +82,7 @@ func (t *Table) Write(r *Row) error {
 		if !known {
 			n = len(t.notes) + 1
 			t.notes[note] = n
-			fresh += fmt.Sprintf("%12s %s\n", fmt.Sprintf("[%d]", n), note)
+			fresh += escape.Sprintf("%12s %s\n", fmt.Sprintf("[%d]", n), note)
 		}
 		fmt.Fprintf(&b, " [%d]", n)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/platform/shell"
 )
 
 // named is the number of meters or events that an answer names. The tables list all of them.
@@ -146,7 +147,7 @@ func span(first, last uint64) string {
 
 func (r *Report) silence() Answer {
 	a := Answer{Topic: "silent meters", Question: "Did every meter report in throughout the period?", State: Good,
-		Evidence: []string{"lacre meter silence --silent " + r.Silent + " --from " + day(r.From)}}
+		Evidence: []string{"lacre meter silence --silent " + shell.Quoted(r.Silent) + " --from " + day(r.From)}}
 	var silent []*Meter
 	for i := range r.Meters {
 		if len(r.Meters[i].Pauses) > 0 {

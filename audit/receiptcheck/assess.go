@@ -7,6 +7,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 )
 
 // Assessment returns the assessment of the file's value: whether it may be used
@@ -37,7 +38,7 @@ func (v *Verified) Lead(zone *time.Location) string {
 	}
 	b.WriteString("\n")
 	for _, outcome := range a.Also {
-		fmt.Fprintf(&b, "Also: %s.\n", a.Line(outcome, zone))
+		escape.Fprintf(&b, "Also: %s.\n", a.Line(outcome, zone))
 	}
 	for _, caveat := range a.Caveats {
 		fmt.Fprintf(&b, "Note: %s\n", caveat.Text())
@@ -46,7 +47,7 @@ func (v *Verified) Lead(zone *time.Location) string {
 		fmt.Fprintf(&b, "Missing: %s\n", missingTexts[file])
 	}
 	if e := v.Existed; e != nil {
-		fmt.Fprintf(&b, "This record existed by %s, according to %s.\n",
+		escape.Fprintf(&b, "This record existed by %s, according to %s.\n",
 			e.By.In(zone).Format("2 January 2006, 15:04:05 MST"), e.Authority)
 	}
 	return b.String()

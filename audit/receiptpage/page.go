@@ -29,6 +29,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
+	"github.com/lacre-metrology/lacre/platform/shell"
 	"github.com/lacre-metrology/lacre/platform/version"
 )
 
@@ -180,28 +181,17 @@ func quantities(values []approval.Value) []quantity {
 
 // command returns the shell command that repeats the check.
 func (e *Examination) command() string {
-	words := []string{"lacre receipt verify", quoted(filepath.Base(e.File)), "--trust trust"}
+	words := []string{"lacre receipt verify", shell.Path(filepath.Base(e.File)), "--trust trust"}
 	if e.Trust != nil {
 		words = append(words, "--pin", e.Trust.Digest().String())
 	}
 	for _, flag := range [][2]string{{"--module", e.Module}, {"--authorities", e.Authorities},
 		{"--retirements", e.Retirements}} {
 		if flag[1] != "" {
-			words = append(words, flag[0], quoted(filepath.Base(flag[1])))
+			words = append(words, flag[0], shell.Path(filepath.Base(flag[1])))
 		}
 	}
 	return strings.Join(words, " ")
-}
-
-// quoted quotes a name for a shell.
-func quoted(name string) string {
-	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-+", r)
-	}
-	if strings.TrimFunc(name, plain) == "" && !strings.HasPrefix(name, "-") {
-		return name
-	}
-	return "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 }
 
 // Line returns the headline of an outcome. In English, it is the same as on the command line.

@@ -154,7 +154,11 @@ func (t *listTable) write(out *strings.Builder, kind string, maxRows int) {
 		}
 	}
 	rows.Row()
-	rows.Row("   #", "about", strings.Join(names, "\t"))
+	heading := append([]string{"   #", "about"}, names...)
+	if len(names) == 0 {
+		heading = append(heading, "") // the last cell is not aligned
+	}
+	rows.Row(heading...)
 	for i, s := range shown {
 		row := []string{fmt.Sprintf("%4d", s.number), s.subject}
 		for _, name := range names {

@@ -46,14 +46,6 @@ func listingColumns(wanted []string) []string {
 	return slices.Concat([]string{"algorithm", "parameters"}, wanted)
 }
 
-// unquote removes the apostrophe that table.Guard puts before what looks like a formula.
-func unquote(text string) string {
-	if rest, ok := strings.CutPrefix(text, "'"); ok && strings.IndexAny(rest, "=+-@") == 0 {
-		return rest
-	}
-	return text
-}
-
 // expandParameters creates a cell for each item in a listing's "parameters" column, such as
 // "channel_spacing: 2.5 m". A parameter's own column takes precedence.
 func (l *line) expandParameters(wanted []string) {

@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/platform/shell"
 )
 
 // Found is a file of statements.
@@ -318,16 +319,21 @@ func (p *Pending) step(known bool, unmerged []string) string {
 	case p.Place == PlaceRecorded:
 		return "nothing: it is on the ledger"
 	case p.Place == PlacePassed:
-		return fmt.Sprintf("another statement came first: draft it again with \"lacre statement redraft %s\"", p.Files[0])
+		return fmt.Sprintf("another statement came first: draft it again with \"lacre statement redraft %s\"",
+			shell.Path(p.Files[0]))
 	case !known:
 		return "give the network with --network or --genesis to find out who must sign"
 	case len(unmerged) > 0:
+		var quotedFiles []string
+		for _, file := range unmerged {
+			quotedFiles = append(quotedFiles, shell.Path(file))
+		}
 		return fmt.Sprintf("merge the signatures with \"lacre statement merge %s --out FILE\"",
-			strings.Join(unmerged, " "))
+			strings.Join(quotedFiles, " "))
 	case p.Missing > 0:
-		return fmt.Sprintf("sign it with \"lacre statement sign %s --key KEY\"", p.Files[0])
+		return fmt.Sprintf("sign it with \"lacre statement sign %s --key KEY\"", shell.Path(p.Files[0]))
 	}
-	return fmt.Sprintf("submit it with \"lacre statement submit %s\"", p.Files[0])
+	return fmt.Sprintf("submit it with \"lacre statement submit %s\"", shell.Path(p.Files[0]))
 }
 
 // Text formats the entry for display.

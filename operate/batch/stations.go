@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
+	"github.com/lacre-metrology/lacre/internal/text/table"
 )
 
 // A charging station's key is a parameter of its module. A table prefilled from records has only the digest
@@ -49,7 +50,7 @@ type listedKey struct {
 }
 
 func foldSerial(text string) string {
-	return cmp.Or(record.NearID(unquote(text)), strings.ToLower(tidy(text)))
+	return cmp.Or(record.NearID(table.Unguard(text)), strings.ToLower(tidy(text)))
 }
 
 // newStations indexes a list of keys, which may be nil. Columns other than the serial number and the key are ignored.

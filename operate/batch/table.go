@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/objections"
+	"github.com/lacre-metrology/lacre/internal/text/table"
 	"github.com/lacre-metrology/lacre/internal/text/walltime"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/tabular"
@@ -438,7 +439,7 @@ func (t *Table) fill(l *line, row tabular.Row, layout *layout) bool {
 			readable = false
 		case text != "":
 			if layout.listing {
-				text = unquote(text)
+				text = table.Unguard(text)
 			}
 			c := layout.columns[i]
 			l.cells[c.text] = cell{text, c.unit, c.column, stored.Number, c.unused}

@@ -20,6 +20,7 @@ import (
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/internal/objections/timeline"
+	"github.com/lacre-metrology/lacre/internal/text/table"
 	"github.com/lacre-metrology/lacre/operate/parameters"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
@@ -166,6 +167,7 @@ func (l *line) shows(name, exported string) bool {
 	if c.column == 0 || !slices.Contains(listed, name) && c.column != l.cells["parameters"].column {
 		return false
 	}
+	exported = table.Unguard(table.Cell(exported))
 	return c.text == tidy(exported) || c.text == asSpreadsheet(exported)
 }
 

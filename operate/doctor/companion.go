@@ -74,7 +74,7 @@ func (x *examination) companions(ctx context.Context, replicas []*contact, snaps
 
 func (x *examination) learnRemedy(n *node) string {
 	return fmt.Sprintf("read its log, and check ledger.replicas in %s; `lacre network learn --network %s` updates "+
-		"that list", n.Path, shell.Quoted(cmp.Or(x.book.dir, "DIR")))
+		"that list", n.Path, shell.Path(cmp.Or(x.book.dir, "DIR")))
 }
 
 // listedReplicas fails if a companion's configuration has none of the replicas that answer.

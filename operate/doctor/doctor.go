@@ -23,6 +23,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/operate/health"
 	"github.com/lacre-metrology/lacre/platform/endorsing"
@@ -184,9 +185,9 @@ func (r *Report) Text() string {
 	count := make(map[Level]int)
 	for _, i := range r.Items {
 		count[i.Level]++
-		fmt.Fprintf(&b, "%-8s %-20s %-13s %s\n", i.Level, i.Node, i.Check, strings.ReplaceAll(i.Found, "\n", "; "))
+		escape.Fprintf(&b, "%-8s %-20s %-13s %s\n", i.Level, i.Node, i.Check, strings.ReplaceAll(i.Found, "\n", "; "))
 		if i.Remedy != "" {
-			fmt.Fprintf(&b, "%8s Remedy: %s\n", "", i.Remedy)
+			escape.Fprintf(&b, "%8s Remedy: %s\n", "", i.Remedy)
 		}
 	}
 	fmt.Fprintf(&b, "%s: %d ok, %s, %d failed, %d skipped\n", r.Verdict, count[OK],

@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/system/portable"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/identity"
+	"github.com/lacre-metrology/lacre/platform/shell"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 
@@ -79,7 +80,7 @@ func (x *examination) sameNetwork(n *node) {
 func (f keyFile) remedy(n *node, err error) string {
 	switch {
 	case !errors.Is(err, fs.ErrNotExist):
-		return "chmod 600 " + f.path + ", and change its owner to the user that runs the service"
+		return "chmod 600 " + shell.Path(f.path) + ", and change its owner to the user that runs the service"
 	case f.use == tlsKey:
 		return "restore the file from your backup of the node's keys; without a backup, see " +
 			"docs/operate/change.md#give-a-node-a-new-tls-key"
@@ -94,7 +95,7 @@ func noLedgerRemedy(n *node) string {
 	return fmt.Sprintf("stop it if it runs. If the disk is not mounted, mount it. If the ledger is lost: `lacre ledger "+
 		"restore BACKUP --config %s --network-id %s`, or without a backup `lacre ledger join %s --network-id %s`; "+
 		"then start the service (docs/operate/incidents.md#a-machine-is-lost)",
-		n.Path, n.networkID, n.Path, n.networkID)
+		shell.Path(n.Path), n.networkID, shell.Path(n.Path), n.networkID)
 }
 
 // localData checks a replica's data directory.

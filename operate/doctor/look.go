@@ -98,7 +98,7 @@ func (x *examination) keyChanged(c *contact, snapshot *follower.Snapshot) string
 	switch registeredKey(snapshot, c.ID) {
 	case c.probed.spki:
 		return fmt.Sprintf("the ledger registers that key: lacre network learn --spki %s=%s --network %s", c.ID,
-			c.probed.spki, shell.Quoted(cmp.Or(x.book.dir, "DIR")))
+			c.probed.spki, shell.Path(cmp.Or(x.book.dir, "DIR")))
 	case "":
 		return "compare the key with the one that `lacre node list` prints" + otherProgram
 	}

@@ -28,6 +28,7 @@ import (
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/rpcclient"
+	"github.com/lacre-metrology/lacre/platform/shell"
 )
 
 // contact is a node that can be queried over the network.
@@ -255,7 +256,7 @@ func (x *examination) checkpoint(c *contact, bundle *trust.Bundle, snapshot *fol
 	certificate, err := tlog.ParseCertificate(response.GetCertificate())
 	if err == nil && bundle != nil {
 		if err = bundle.Check(signature.Direct{}, certificate); err != nil && x.outgrown(bundle, snapshot, certificate) {
-			x.add(c.ID, "checkpoint", Warn, "lacre trust update --network "+x.book.dir,
+			x.add(c.ID, "checkpoint", Warn, "lacre trust update --network "+shell.Path(x.book.dir),
 				"the trust bundle %s is older than configuration %d, which the replica uses",
 				x.book.trustFile, snapshot.Config().Message.GetHeader().GetSequence())
 			c.certificate = certificate

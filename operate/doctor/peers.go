@@ -119,7 +119,7 @@ func (x *examination) missingPeers(n *node, config *state.Config) {
 	remedy := "add the missing addresses under peers in " + n.Path
 	inBook := func(known founding.Node) bool { return slices.Contains(missing, known.ID) }
 	if x.book.dir != "" && !slices.ContainsFunc(x.book.nodes, inBook) {
-		remedy = "run `lacre network sync " + shell.Quoted(x.book.dir) + " --folder FOLDER` with the folder that the " +
+		remedy = "run `lacre network sync " + shell.Path(x.book.dir) + " --folder FOLDER` with the folder that the " +
 			"organisations share"
 	}
 	found := "has no address for " + strings.Join(missing, ", ")

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/health"
@@ -183,7 +184,7 @@ func (r *Report) Details() string {
 	}
 	for _, i := range r.Items {
 		if i.Level == OK && slices.Contains(own, i.Check) {
-			fmt.Fprintf(&b, "%-22s %-11s %s\n", i.Node, i.Check, i.Found)
+			escape.Fprintf(&b, "%-22s %-11s %s\n", i.Node, i.Check, i.Found)
 		}
 	}
 	for _, i := range r.Items {
@@ -196,9 +197,9 @@ func (r *Report) Details() string {
 
 // text formats a finding with its remedy.
 func (i Item) text() string {
-	text := fmt.Sprintf("%-5s %-20s %-12s %s\n", i.Level, i.Node, i.Check, strings.ReplaceAll(i.Found, "\n", "; "))
+	text := escape.Sprintf("%-5s %-20s %-12s %s\n", i.Level, i.Node, i.Check, strings.ReplaceAll(i.Found, "\n", "; "))
 	if i.Remedy != "" {
-		text += "      Remedy: " + i.Remedy + "\n"
+		text += escape.Sprintf("      Remedy: %s\n", i.Remedy)
 	}
 	return text
 }
@@ -261,7 +262,7 @@ func (r *Report) Screen(now time.Time) string {
 		b.WriteString("\nno replica answers, so the state of the network is unknown (\"lacre doctor\" shows remedies):\n")
 		for _, i := range r.Items {
 			if i.Check == "port" && i.Level == Skipped {
-				fmt.Fprintf(&b, "%-22s %s\n", i.Node, i.Found)
+				escape.Fprintf(&b, "%-22s %s\n", i.Node, i.Found)
 			}
 		}
 	}

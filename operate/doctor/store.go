@@ -109,7 +109,7 @@ func (x *examination) orderingLog(n *node, replicas []*contact, config *state.Co
 func (x *examination) reportLoss(n *node, found string) {
 	remedy := fmt.Sprintf("stop it if it runs, and move %s elsewhere; then restore it with `lacre network restore`, or "+
 		"fetch the ledger with `lacre ledger join %s`. First read docs/operate/incidents.md#data-loss",
-		shell.Quoted(n.dataDir), shell.Quoted(n.Path))
+		shell.Path(n.dataDir), shell.Path(n.Path))
 	n.obstacle = certainObstacle("has lost data", remedy)
 	x.add(n.ID, "data_dir", Fail, remedy, "%s", found)
 }

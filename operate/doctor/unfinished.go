@@ -29,7 +29,7 @@ func (x *examination) unfinishedSync() {
 	}
 	if lastsync.HasDropped(x.book.dir) {
 		x.add(networkNode, "dropped", Notice, "visit each meter that reports a contradiction (docs/operate/incidents.md"+
-			"#meters-after-a-recovery); then delete "+shell.Quoted(lastsync.DroppedPath(x.book.dir)),
+			"#meters-after-a-recovery); then delete "+shell.Path(lastsync.DroppedPath(x.book.dir)),
 			"a recovery has dropped a configuration, or a fully signed change: meters that knew it will stop")
 	}
 	run, err := lastsync.Read(x.book.dir)
@@ -38,7 +38,7 @@ func (x *examination) unfinishedSync() {
 		x.add(networkNode, "unfinished", Notice, "run `lacre network sync`, which replaces that file",
 			"the outcome of the last sync is unknown: %v", err)
 	case run != nil:
-		command := "lacre network sync " + shell.Quoted(x.book.dir) + " --folder " + shell.Quoted(run.Folder)
+		command := "lacre network sync " + shell.Path(x.book.dir) + " --folder " + shell.Path(run.Folder)
 		if run.Lost != nil {
 			command += " --lost " + shell.Quoted(strings.Join(run.Lost, ","))
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/system/portable"
 	keyfile "github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/durable"
+	"github.com/lacre-metrology/lacre/platform/shell"
 )
 
 // Offline provides access to an organisation's offline keys, which no node needs.
@@ -44,7 +45,7 @@ func (o Offline) AddNode(dir string, n PlannedNode, now time.Time) (m *Member, p
 	}
 	if root.Key != want {
 		return nil, "", fmt.Errorf("the key is %x, but the root key of %s is %x; if the root key was replaced, run "+
-			"\"lacre trust update --network %s\" first", root.Raw(), mine.Organisation, want.Raw(), dir)
+			"\"lacre trust update --network %s\" first", root.Raw(), mine.Organisation, want.Raw(), shell.Path(dir))
 	}
 	plan := Plan{Organisation: mine.Organisation, Nodes: []PlannedNode{n}}
 	if err := plan.check(plan.Nodes); err != nil {

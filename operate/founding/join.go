@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/identity"
+	"github.com/lacre-metrology/lacre/platform/shell"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
@@ -31,7 +32,7 @@ func own(dir string) (*Member, []byte, error) {
 	switch len(found) {
 	case 0:
 		return nil, nil, fmt.Errorf("%s has no member file: create it with \"lacre init %s --organisation ID ...\"", dir,
-			dir)
+			shell.Path(dir))
 	case 1:
 	default:
 		return nil, nil, fmt.Errorf("%s has %d member files, want the directory of one organisation", dir, len(found))

@@ -19,7 +19,7 @@ func Unjoined(dir string) string {
 		return fmt.Sprintf("it cannot be read: %v", err)
 	case len(names) == 0:
 		return fmt.Sprintf("the directory does not exist or is empty; \"lacre dev --network %s\" creates a development "+
-			"network in it", shell.Quoted(dir))
+			"network in it", shell.Path(dir))
 	}
 	if found := memberFiles(names); len(found) > 0 {
 		organisation := strings.TrimSuffix(found[0], memberSuffix)
@@ -30,7 +30,7 @@ func Unjoined(dir string) string {
 		}
 		return fmt.Sprintf("it is the directory of organisation %s, which has not joined a network. Keep it, because it "+
 			"has the organisation's keys; \"lacre init %s --network NETDIR\" joins the network whose directory the founders "+
-			"distributed", organisation, shell.Quoted(dir))
+			"distributed", organisation, shell.Path(dir))
 	}
 	if held := describeIrreplaceable(dir); held != "" {
 		return fmt.Sprintf("it contains %s. Keep it, and give the directory that has %s", held, BookFile)

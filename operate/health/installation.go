@@ -29,7 +29,7 @@ var composeServices = map[recordv1.Role]string{
 func (i Installation) Start(role recordv1.Role, id string) string {
 	switch {
 	case i.DevDir != "":
-		return "lacre dev start --network " + shell.Quoted(i.DevDir) // it starts every node that is down
+		return "lacre dev start --network " + shell.Path(i.DevDir) // it starts every node that is down
 	case i.Compose:
 		return "docker compose up -d " + composeServices[role]
 	}
@@ -40,7 +40,7 @@ func (i Installation) Start(role recordv1.Role, id string) string {
 func (i Installation) Log(role recordv1.Role, id string) string {
 	switch {
 	case i.DevDir != "":
-		return "tail " + shell.Quoted(filepath.Join(i.DevDir, DevProcessesDir, id+".log"))
+		return "tail " + shell.Path(filepath.Join(i.DevDir, DevProcessesDir, id+".log"))
 	case i.Compose:
 		return "docker compose logs " + composeServices[role]
 	}

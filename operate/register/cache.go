@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/reading/blocks"
+	"github.com/lacre-metrology/lacre/internal/text/table"
 )
 
 // maxCatchUp is the number of new blocks above which a Cache lists all meters again instead of reading the blocks.
@@ -86,6 +87,18 @@ func (c *Cache) Page(ctx context.Context, client ledgerv1.LedgerServiceClient, f
 // f, in the order of Page. It holds at most one response of the replica at a time. If Export returns an error, the
 // lines that it has written are incomplete.
 func (c *Cache) Export(ctx context.Context, client ledgerv1.LedgerServiceClient, f Filter, at time.Time,
+	write func(cells []string) error) error {
+	return c.ExportUnguarded(ctx, client, f, at, func(cells []string) error {
+		for i, cell := range cells {
+			cells[i] = table.Guard(cell)
+		}
+		return write(cells)
+	})
+}
+
+// ExportUnguarded is like Export, but leaves the texts as they were registered. The caller must escape them for the
+// format of its file.
+func (c *Cache) ExportUnguarded(ctx context.Context, client ledgerv1.LedgerServiceClient, f Filter, at time.Time,
 	write func(cells []string) error) error {
 	all, _, err := c.current(ctx, client, at)
 	if err != nil {

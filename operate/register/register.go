@@ -200,7 +200,6 @@ func (r *Register) Text() string {
 	if len(r.Meters) > 0 {
 		rows.Row("METER", "STANDING", "CERTIFICATE", "VALID UNTIL", "SEAL", "SITE", "MODULE", "LAST MEASUREMENT")
 	}
-	cell := strings.NewReplacer("\t", " ", "\n", " ", "\v", " ", "\f", " ").Replace
 	for _, m := range r.Meters {
 		standing, module := standing(m.Standing, m.ModuleStanding), m.Module
 		if m.Doubted {
@@ -212,7 +211,7 @@ func (r *Register) Text() string {
 		if m.ModuleStanding != string(state.InForce) {
 			module += ", " + m.ModuleStanding
 		}
-		rows.Row(m.Meter, standing, cell(m.Certificate), m.VerifiedUntil, cell(m.Seal), cell(m.place()), cell(module),
+		rows.Row(m.Meter, standing, m.Certificate, m.VerifiedUntil, m.Seal, m.place(), module,
 			cmp.Or(m.LastMeasurement, "never"))
 	}
 	asOf := r.AsOf
@@ -240,14 +239,10 @@ func heading() []string {
 		"parameters", "doubted", "corrected", "parameters_version"}
 }
 
-// cells returns the meter's row of a spreadsheet. No cell begins like a formula.
+// cells returns the meter's row of a spreadsheet.
 func (m *Meter) cells() []string {
-	cells := []string{m.Meter, m.Standing, m.Certificate, m.VerifiedFrom, m.VerifiedUntil, m.Seal, m.Site,
+	return []string{m.Meter, m.Standing, m.Certificate, m.VerifiedFrom, m.VerifiedUntil, m.Seal, m.Site,
 		strconv.FormatUint(uint64(m.Lane), 10), m.Model, m.TypeApproval, m.Module, m.Algorithm, m.ModuleStanding,
 		m.LastMeasurement, strconv.FormatUint(m.NewestCounter, 10), strings.Join(m.Parameters, "; "),
 		strconv.FormatBool(m.Doubted), strconv.FormatBool(m.Corrected), strconv.FormatUint(uint64(m.ParametersVersion), 10)}
-	for i, cell := range cells {
-		cells[i] = table.Guard(cell)
-	}
-	return cells
 }

@@ -121,7 +121,7 @@ func TestTheTextIsForPeople(t *testing.T) {
 		}
 	}
 	r.Meters[0].Site, r.Meters[0].Lane, r.Meters[0].LastMeasurement, r.Meters[0].Doubted = "a\tb\nc", 0, "", true
-	if text := r.Text(); !strings.Contains(text, "a b c") || !strings.Contains(text, "never") ||
+	if text := r.Text(); !strings.Contains(text, `a\u{9}b\u{a}c`) || !strings.Contains(text, "never") ||
 		strings.Contains(text, "lane") || !strings.Contains(text, "suspended, in doubt") || strings.Count(text, "\n") != 3 {
 		t.Errorf("a site with a line end: %q", text)
 	}

@@ -52,7 +52,7 @@ func decrypt(path string, block *pem.Block, passphrase string) (plain []byte, er
 		return plain, nil
 	case errors.Is(err, errScheme):
 		return nil, fmt.Errorf(`%w: %s: %w; "openssl pkcs8 -topk8 -v2 aes-256-cbc -in %s -out NEW" converts it`,
-			ErrKeyFile, path, err, shell.Quoted(path))
+			ErrKeyFile, path, err, shell.Path(path))
 	case isWrongPassphrase(err) && !keyfile.IsTypeable(passphrase):
 		return nil, fmt.Errorf("%w: cannot decrypt %s: %w; the passphrase %s", ErrPassphrase, path, err,
 			keyfile.NotTypeable)

@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"github.com/lacre-metrology/lacre/internal/system/portable"
+	"github.com/lacre-metrology/lacre/platform/shell"
 )
 
 // made maps file names to instructions for recreating the files. The names are those in the directories that `lacre
@@ -68,12 +69,12 @@ func denied(path string) (Cause, bool) {
 	c := Cause{Lasting: true, What: fmt.Sprintf("%s belongs to user %s (mode %04o), and this program runs as %s", path,
 		owner, info.Mode().Perm(), self)}
 	if uid == os.Geteuid() {
-		c.Remedy = fmt.Sprintf("give yourself access: chmod u+rwX %s", path)
+		c.Remedy = fmt.Sprintf("give yourself access: chmod u+rwX %s", shell.Path(path))
 		return c, true
 	}
 	c.Remedy = fmt.Sprintf("run it as %s: sudo -u %s %s ...", owner, owner, filepath.Base(os.Args[0]))
 	if path == file { // a directory may hold other, private files
-		c.Remedy += fmt.Sprintf(", or change the file's owner: chown %s %s", self, path)
+		c.Remedy += fmt.Sprintf(", or change the file's owner: chown %s %s", self, shell.Path(path))
 	}
 	return c, true
 }

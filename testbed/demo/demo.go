@@ -149,8 +149,8 @@ func (d *demo) run(ctx context.Context, started time.Time) error {
 	d.say("picture    %s", file)
 	d.say("\ntry next   verify the speeding car yourself, offline, and recompute its speed from the signals:")
 	d.say(`           %s receipt verify \`, shell.Quoted(d.Program))
-	d.say(`             %s \`, shell.Quoted(filepath.Join(d.network.Dir, carFile)))
-	d.say("             --trust %s", shell.Quoted(d.network.TrustPath()))
+	d.say(`             %s \`, shell.Path(filepath.Join(d.network.Dir, carFile)))
+	d.say("             --trust %s", shell.Path(d.network.TrustPath()))
 	d.say("\neverything worked, in %s", since(started))
 	return nil
 }

@@ -119,7 +119,9 @@ func (r *Report) Text() string {
 	var costs table.Text
 	costs.Row("with an empty cache", "young", "", "old", "", "")
 	for _, row := range r.Rows {
-		costs.Row(fmt.Sprintf("%.56s", row.Command), row.Young.String(), row.Old.String(), row.verdict())
+		youngTime, youngBytes := row.Young.cells()
+		oldTime, oldBytes := row.Old.cells()
+		costs.Row(fmt.Sprintf("%.56s", row.Command), youngTime, youngBytes, oldTime, oldBytes, row.verdict())
 	}
 	b.WriteString("\n" + costs.String())
 	if g := r.Registration; g != nil && g.Failure == "" {
@@ -144,15 +146,15 @@ func (r Row) verdict() string {
 	return ""
 }
 
-// String returns the time and the bytes as two cells of a table.
-func (c Cost) String() string {
+// cells returns the time and the bytes as two cells of a table.
+func (c Cost) cells() (duration, bytes string) {
 	switch {
 	case c.Failure != "":
-		return "failed\t"
+		return "failed", ""
 	case c.Stopped:
-		return fmt.Sprintf(">%5.0f s\t>%8s", c.Seconds, size(c.Bytes))
+		return fmt.Sprintf(">%5.0f s", c.Seconds), fmt.Sprintf(">%8s", size(c.Bytes))
 	}
-	return fmt.Sprintf("%6.2f s\t%9s", c.Seconds, size(c.Bytes))
+	return fmt.Sprintf("%6.2f s", c.Seconds), fmt.Sprintf("%9s", size(c.Bytes))
 }
 
 func size(bytes int64) string {

@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/screen"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 )
 
@@ -151,7 +152,8 @@ func (r *accountRun) print(a *base.App, counted *account.Account) error {
 		a.SayTrust(&r.Trust)
 		return a.Print(counted, counted.CSV())
 	}
-	if err := printResult(a, &r.Trust, counted, counted.String(), summariseAccount(counted)); err != nil {
+	if err := printResult(a, &r.Trust, counted, escape.Fields(counted).String(),
+		summariseAccount(counted)); err != nil {
 		return err
 	}
 	if !a.Brief() || len(counted.Rows) == 0 {

@@ -22,6 +22,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerblocks "github.com/lacre-metrology/lacre/internal/reading/blocks"
 	"github.com/lacre-metrology/lacre/internal/reading/failover"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/sandbox"
 )
@@ -253,7 +254,7 @@ func printAudit(a *base.App, trust *base.TrustFlags, origin string, outcome *sou
 	}
 	s := summariseAudit(outcome)
 	s.Warn(tlog.Development(origin))
-	return printResult(a, trust, outcome, outcome.String(), s)
+	return printResult(a, trust, outcome, escape.Fields(outcome).String(), s)
 }
 
 // options converts the flags to audit options.

@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/sandbox"
 )
 
@@ -169,7 +170,7 @@ func showAuditReport(a *base.App, r *auditReport, origin string, made *overview.
 	local := made.In(a.Zone.Given)
 	s := summariseReport(local)
 	s.Warn(tlog.Development(origin))
-	if err := printResult(a, &r.Trust, made, local.String(), s); err != nil {
+	if err := printResult(a, &r.Trust, made, escape.Fields(local).String(), s); err != nil {
 		return err
 	}
 	for path, content := range map[string][]byte{r.html: page, r.table: []byte(made.CSV())} {

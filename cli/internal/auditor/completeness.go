@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	ledgerblocks "github.com/lacre-metrology/lacre/internal/reading/blocks"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -222,7 +223,7 @@ func judged(a *base.App, trust *base.TrustFlags, results []*completeness.Result,
 	if trust.Source() == "" {
 		s.Next = []string{"give the network's trust bundle with --trust FILE or " + base.TrustVariable}
 	}
-	if err := printResult(a, trust, report, report.String(), s); err != nil {
+	if err := printResult(a, trust, report, escape.Fields(report).String(), s); err != nil {
 		return err
 	}
 	return base.Exit(base.ExitOf(report.Verdict))

@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 )
 
 // counterproofRun holds the flags of "counterproof".
@@ -109,7 +110,7 @@ func runCounterproof(ctx context.Context, a *base.App, r *counterproofRun, name 
 		}
 		a.Say("published in %s", path)
 	}
-	if err := printResult(a, &r.Trust, found, found.String(), summariseCounterproof(found)); err != nil {
+	if err := printResult(a, &r.Trust, found, escape.Fields(found).String(), summariseCounterproof(found)); err != nil {
 		return err
 	}
 	return base.ExitIfUnconfirmed(report)

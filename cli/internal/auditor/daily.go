@@ -22,9 +22,11 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	ledgerblocks "github.com/lacre-metrology/lacre/internal/reading/blocks"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/internal/view"
+	"github.com/lacre-metrology/lacre/platform/shell"
 )
 
 // NewDaily returns the command "lacre daily".
@@ -174,7 +176,7 @@ func runDailyWrite(ctx context.Context, a *base.App, r *dailyRun, dir string) (e
 			}
 			if r.follow || a.JSON {
 				bar.Stop()
-				return a.Print(dayReadOf(day), dayReadOf(day).String())
+				return a.Print(dayReadOf(day), escape.Fields(dayReadOf(day)).String())
 			}
 			return nil
 		})
@@ -283,7 +285,8 @@ func runDailyCheck(ctx context.Context, a *base.App, r *dailyRun, dir string) er
 			a.Say("%s", note)
 		}
 	}
-	if err := printResult(a, &r.Trust, result, result.text(), summariseDailyCheck(&result)); err != nil {
+	if err := printResult(a, &r.Trust, result, escape.Fields(&result).text(),
+		summariseDailyCheck(&result)); err != nil {
 		return err
 	}
 	verdict, _ := result.judge()
@@ -374,12 +377,12 @@ func (c *dailyCheck) supplementNotes() []string {
 	if n := len(c.Unassessed); n > 0 {
 		notes = append(notes, fmt.Sprintf(
 			`%s not list contested and corrected measurements; "lacre daily write --from %s" adds that`,
-			plural.Phrase(n, "day does", "days do"), c.Unassessed[0]))
+			plural.Phrase(n, "day does", "days do"), shell.Quoted(c.Unassessed[0])))
 	}
 	if n := len(c.Uninspected); n > 0 {
 		notes = append(notes, fmt.Sprintf(
 			`%s the flags for sites, parameters and corrections; "lacre daily write --from %s" adds them`,
-			plural.Phrase(n, "day lacks", "days lack"), c.Uninspected[0]))
+			plural.Phrase(n, "day lacks", "days lack"), shell.Quoted(c.Uninspected[0])))
 	}
 	return notes
 }
@@ -403,10 +406,10 @@ func (c *dailyCheck) text() string {
 		fmt.Fprintln(&b, note)
 	}
 	for _, name := range c.Different {
-		fmt.Fprintf(&b, "different: %s\n", name)
+		escape.Fprintf(&b, "different: %s\n", name)
 	}
 	for _, day := range c.NotCompared {
-		fmt.Fprintf(&b, "not compared: %s is %s\n", day, notComparedReason)
+		escape.Fprintf(&b, "not compared: %s is %s\n", day, notComparedReason)
 	}
 	fmt.Fprintf(&b, "%s compared, %s", plural.Count(c.Days, "day"),
 		plural.Phrase(len(c.Different), "file differs", "files differ"))
@@ -462,19 +465,20 @@ DAY defaults to the newest closed day.`,
 			inspections, err := files.Inspections(args[1])
 			if errors.Is(err, fs.ErrNotExist) {
 				a.Say("this day lacks the flags for sites, parameters and corrections; "+
-					"\"lacre daily write --from %s\" adds them", args[1])
+					"\"lacre daily write --from %s\" adds them", shell.Quoted(args[1]))
 			} else if err != nil {
 				return err
 			}
 			all := slices.Concat(odd.Outliers, inspections.Flags)
 			var b strings.Builder
 			for _, o := range day.Objections {
-				fmt.Fprintf(&b, "%s\n", o)
+				escape.Fprintf(&b, "%s\n", escape.Report(o))
 			}
 			for _, o := range all {
-				fmt.Fprintf(&b, "%s  %s\n  %s.\n  Possible innocent explanation: %s\n", o.Meter, o.Kind, o.What, o.Innocent)
+				escape.Fprintf(&b, "%s  %s\n  %s.\n  Possible innocent explanation: %s\n",
+					o.Meter, o.Kind, o.What, o.Innocent)
 			}
-			fmt.Fprintf(&b, "%s: %s\n", odd.Day, plural.Count(len(all), "outlier"))
+			escape.Fprintf(&b, "%s: %s\n", odd.Day, plural.Count(len(all), "outlier"))
 			return a.Answer(dailyOdd{odd, day.Objections, inspections.Flags}, b.String(), summariseDay(day, all))
 		},
 	})
@@ -497,10 +501,10 @@ func newDailyList(a *base.App) *cobra.Command {
 			}
 			var b strings.Builder
 			for _, span := range index.Spans {
-				fmt.Fprintf(&b, "closed       %s to %s\n", span.First, span.Last)
+				escape.Fprintf(&b, "closed       %s to %s\n", span.First, span.Last)
 			}
 			for _, day := range index.Provisional {
-				fmt.Fprintf(&b, "provisional  %s\n", day)
+				escape.Fprintf(&b, "provisional  %s\n", day)
 			}
 			return a.Print(index, cmp.Or(b.String(), "no day has been written\n"))
 		},

@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
@@ -178,5 +179,5 @@ func publicEvents(ctx context.Context, a *base.App, r *eventsRun, o events.Optio
 }
 
 func (r *eventsRun) print(a *base.App, list *events.List) error {
-	return printResult(a, &r.Trust, list, list.String(), summariseEvents(list))
+	return printResult(a, &r.Trust, list, escape.Fields(list).String(), summariseEvents(list))
 }

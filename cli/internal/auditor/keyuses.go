@@ -2,13 +2,13 @@ package auditor
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/audit/keyuse"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 )
 
 // keyUsesRun holds the flags of "key uses".
@@ -88,7 +88,7 @@ func runKeyUses(ctx context.Context, a *base.App, r *keyUsesRun, name string) (e
 			if u.Kind != keyuse.Statement && u.Kind != keyuse.Event {
 				return nil
 			}
-			_, err := fmt.Fprintf(out, "%s  record %d, block of %s, by key %.8s.. of %s\n  %s: %s\n",
+			_, err := escape.Fprintf(out, "%s  record %d, block of %s, by key %.8s.. of %s\n  %s: %s\n",
 				u.Kind, u.Record, u.BlockTime, u.Key, u.Holder, u.Subject, u.Detail)
 			return err
 		}
@@ -103,9 +103,9 @@ func runKeyUses(ctx context.Context, a *base.App, r *keyUsesRun, name string) (e
 	}
 	a.SayOpen(report)
 	if a.JSON || r.csv {
-		a.Say("%s", keys)
+		a.Say("%s", escape.Report(keys))
 		a.SayTrust(&r.Trust)
-	} else if err := printResult(a, &r.Trust, keys, keys.String(), summariseKeyUses(keys)); err != nil {
+	} else if err := printResult(a, &r.Trust, keys, escape.Fields(keys).String(), summariseKeyUses(keys)); err != nil {
 		return err
 	}
 	return a.Both(base.ExitIfUnconfirmed(report), a.KeepState(r.State, report.State))

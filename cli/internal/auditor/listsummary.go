@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/keyuse"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/screen"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 )
 
@@ -112,7 +113,7 @@ func accountTable(c *account.Account, organisations []string) string {
 		fmt.Fprintf(&b, "  %10s", name)
 	}
 	for _, row := range c.Rows {
-		fmt.Fprintf(&b, "\n%-*s %13d %8d %6d", width, row.Key, row.Measurements, row.Refused, row.Late)
+		escape.Fprintf(&b, "\n%-*s %13d %8d %6d", width, row.Key, row.Measurements, row.Refused, row.Late)
 		for _, name := range organisations {
 			fmt.Fprintf(&b, "  %*d", max(10, len(name)), row.Computations[name])
 		}

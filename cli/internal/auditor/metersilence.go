@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 )
 
@@ -107,7 +108,7 @@ func runSilence(ctx context.Context, a *base.App, r *silenceRun) error {
 		return err
 	}
 	if answer == nil {
-		a.Say("no answer: the ledger is not valid, or none of its blocks is certified:\n%s", report)
+		a.Say("no answer: the ledger is not valid, or none of its blocks is certified:\n%s", escape.Report(report))
 		return base.Exit(base.ExitOf(report.Verdict))
 	}
 	if report.Unconfirmed != "" && !a.Brief() {
@@ -122,7 +123,7 @@ func runSilence(ctx context.Context, a *base.App, r *silenceRun) error {
 		summary.Verdict = "UNDECIDABLE: no meter is listed, but the ledger is not confirmed"
 	}
 	summary.Warn(report.Unconfirmed)
-	if err := printResult(a, &r.Trust, answer, answer.Text(), summary); err != nil {
+	if err := printResult(a, &r.Trust, answer, escape.Fields(answer).Text(), summary); err != nil {
 		return err
 	}
 	if isStale {

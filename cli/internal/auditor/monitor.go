@@ -25,6 +25,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/system/portable"
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/internal/view"
@@ -368,13 +369,13 @@ func (r *monitorRun) report(ctx context.Context, a *base.App, found []monitor.Fi
 func findingLines(found []monitor.Finding, asJSON bool) ([]string, error) {
 	var lines []string
 	for _, f := range found {
-		line := base.Plain(f.String())
+		line := base.Plain(escape.Fields(f).String())
 		if asJSON {
 			b, err := json.Marshal(f)
 			if err != nil {
 				return nil, err
 			}
-			line = string(b)
+			line = string(escape.JSON(b))
 		}
 		lines = append(lines, line+"\n")
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 )
 
 // NewTrust returns the command "lacre trust".
@@ -72,7 +73,7 @@ an independent source, or pass that digest with --pin.`,
 				summary.Warn("a bundle from a replica proves nothing by itself: compare its digest with one " +
 					"from an independent source, or give --pin")
 			}
-			return printResult(a, &f, s, s.text(), summary)
+			return printResult(a, &f, s, escape.Fields(s).text(), summary)
 		},
 	})
 	t.Flags(c)
@@ -122,14 +123,14 @@ func describeTrust(bundle *trust.Bundle) shownTrust {
 
 func (s shownTrust) text() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "origin   %s\ndigest   %s\n", s.Origin, s.Digest)
+	escape.Fprintf(&b, "origin   %s\ndigest   %s\n", s.Origin, s.Digest)
 	for i, e := range s.Epochs {
-		fmt.Fprintf(&b, "epoch %d  %s\n", i, e.terms())
+		escape.Fprintf(&b, "epoch %d  %s\n", i, e.terms())
 		for _, r := range e.Replicas {
-			fmt.Fprintf(&b, "  replica  %s\n", r)
+			escape.Fprintf(&b, "  replica  %s\n", r)
 		}
 		for _, l := range e.Logs {
-			fmt.Fprintf(&b, "  log key  %s\n", l)
+			escape.Fprintf(&b, "  log key  %s\n", l)
 		}
 	}
 	return b.String()

@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/trust"
 	"github.com/lacre-metrology/lacre/internal/settings/lastsync"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -67,7 +68,7 @@ Restart a feeder or a mirror.`,
 					return err
 				}
 			}
-			return a.Print(result, result.String())
+			return a.Print(result, escape.Fields(result).String())
 		},
 	})
 	base.DigestVar(c.Flags(), &f.Pin, "pin", "digest of the new trust bundle, in hexadecimal (required)")

@@ -2,13 +2,13 @@ package auditor
 
 import (
 	"bytes"
-	"fmt"
 	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/trust"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 )
 
@@ -81,9 +81,9 @@ func printTrustUpdate(a *base.App, path string, before, after *trust.Bundle) err
 		Added  int    `json:"epochs_added"`
 	}{path, before.Digest().String(), after.Digest().String(), len(after.Epochs()), epochsAdded(before, after)}
 	if v.Before == v.Digest {
-		return a.Print(v, fmt.Sprintf("nothing new: %s\ndigest   %s\n", plural.Count(v.Epochs, "epoch"), v.Digest))
+		return a.Print(v, escape.Sprintf("nothing new: %s\ndigest   %s\n", plural.Count(v.Epochs, "epoch"), v.Digest))
 	}
-	return a.Print(v, fmt.Sprintf("%s added, %d in all\nbefore   %s\ndigest   %s\n",
+	return a.Print(v, escape.Sprintf("%s added, %d in all\nbefore   %s\ndigest   %s\n",
 		plural.Count(v.Added, "epoch"), v.Epochs, v.Before, v.Digest))
 }
 

@@ -1,17 +1,18 @@
 package base
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/internal/system/logqueue"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 )
 
 // App holds the state that the commands of one invocation share.
 type App struct {
+	Args     []string // the command line
 	In       io.Reader
 	Out, Err io.Writer
 	JSON     bool     // --json flag of the running command
@@ -88,14 +89,14 @@ func (a *App) Print(value any, text string) error {
 		_, err := io.WriteString(a.Out, Plain(text))
 		return err
 	}
-	encoder := json.NewEncoder(a.Out)
+	encoder := escape.NewEncoder(a.Out)
 	encoder.SetIndent("", "  ")
 	encoder.SetEscapeHTML(false)
 	return encoder.Encode(value)
 }
 
-// Say prints a human-readable line to stderr.
+// Say prints a human-readable line to stderr. It formats as [escape.Sprintf] does.
 func (a *App) Say(format string, args ...any) {
-	text := fmt.Sprintf(format+"\n", args...)
-	io.WriteString(a.Err, Plain(text)) //nolint:errcheck // a lost hint does not affect the result.
+	text := escapeArguments(escape.Sprintf(format, args...), a.Args)
+	io.WriteString(a.Err, Plain(text)+"\n") //nolint:errcheck // a lost hint does not affect the result.
 }

@@ -56,5 +56,5 @@ func (t *Target) NetworkFlag() string {
 	if t.Dir == os.Getenv(NetworkVariable) {
 		return ""
 	}
-	return " --network " + shell.Quoted(t.Dir)
+	return " --network " + shell.Path(t.Dir)
 }

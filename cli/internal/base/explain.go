@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/redact"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/platform/cause"
@@ -37,7 +38,7 @@ func explain(err error) string {
 
 // SayError prints an error that does not end the command.
 func (a *App) SayError(err error) {
-	a.Say("%s", withOwnRemedies(err))
+	a.Say("%s", escape.Block(withOwnRemedies(err)))
 }
 
 // withOwnRemedies returns the cause of err, and a line for each remedy that is attached to it. Text that only looks

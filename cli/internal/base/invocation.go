@@ -8,6 +8,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/view"
 )
 
@@ -52,6 +53,7 @@ func (i *invocation) sayAsOf(asOf time.Time, height uint64) {
 	}
 	i.saidAsOf = true
 	//nolint:errcheck // as in App.Say.
-	fmt.Fprintf(i.stderr(), "as of %s (block %d): the source has no later certificate, so anything later is unknown\n",
+	escape.Fprintf(i.stderr(),
+		"as of %s (block %d): the source has no later certificate, so anything later is unknown\n",
 		notation.Second(asOf.UnixNano()), height)
 }

@@ -39,8 +39,8 @@ func (a *App) Finish(stderr io.Writer, err error) int {
 		out.Flush()
 	}
 	if a.log == nil {
-		return Finish(stderr, err)
+		return Finish(stderr, err, a.Args...)
 	}
 	defer a.log.Flush()
-	return Finish(a.log.Last(), err)
+	return Finish(a.log.Last(), err, a.Args...)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/policy"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/redact"
 	"github.com/lacre-metrology/lacre/operate/serviceconfig"
 	"github.com/lacre-metrology/lacre/platform/config"
@@ -140,7 +141,7 @@ func NewNotation() *cobra.Command {
 	var b strings.Builder
 	b.WriteString("Notation of values in all commands, configuration files and output:\n")
 	for _, f := range notation.Forms {
-		fmt.Fprintf(&b, "\n  %-9s %s\n            %s\n", f.Kind, f.Means, strings.Join(f.Examples, "   "))
+		escape.Fprintf(&b, "\n  %-9s %s\n            %s\n", f.Kind, f.Means, strings.Join(f.Examples, "   "))
 	}
 	b.WriteString(`
 The end of a period is exclusive: --from 2026-01-01 --until 2026-02-01 is

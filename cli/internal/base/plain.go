@@ -2,37 +2,32 @@ package base
 
 import (
 	"bytes"
-	"fmt"
 	"io"
 	"strings"
-	"unicode"
-	"unicode/utf8"
+
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 )
 
 // Plain escapes non-printing characters in hexadecimal, except newlines and tabs. Drafts, network directories and node
 // responses are untrusted, and must not be able to move the cursor, or to colour or reorder terminal output.
-func Plain(text string) string {
-	if !strings.ContainsFunc(text, hidden) {
-		return text
-	}
-	var b strings.Builder
-	for i := 0; i < len(text); {
-		r, size := utf8.DecodeRuneInString(text[i:])
-		switch {
-		case r == utf8.RuneError && size == 1:
-			fmt.Fprintf(&b, `\x%02x`, text[i])
-		case hidden(r):
-			fmt.Fprintf(&b, `\u{%x}`, r)
-		default:
-			b.WriteRune(r)
-		}
-		i += size
-	}
-	return b.String()
-}
+//
+// Plain cannot tell a user's line break from those of the layout. Package escape deals with them while a report is
+// formatted: see [escape.Sprintf] and [escape.Fields].
+func Plain(text string) string { return escape.Lines(text) }
 
-func hidden(r rune) bool {
-	return r == utf8.RuneError || !unicode.IsPrint(r) && r != '\n' && r != '\t'
+// escapeArguments escapes the line breaks of a command's arguments wherever a message repeats them. Errors quote the
+// names of files in too many places, the standard library among them, to be escaped where they are made.
+func escapeArguments(message string, args []string) string {
+	for _, arg := range args {
+		if _, value, found := strings.Cut(arg, "="); found && strings.HasPrefix(arg, "--") {
+			arg = value
+		}
+		if strings.Contains(arg, "\n") {
+			indented := strings.ReplaceAll(escape.Lines(arg), "\n", "\n"+escape.Indent)
+			message = strings.NewReplacer(arg, escape.Line(arg), indented, escape.Line(arg)).Replace(message)
+		}
+	}
+	return message
 }
 
 // PlainWriter applies Plain to each complete line.

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 )
 
 // Nothing that others wrote draws on the screen of those who read a report, a
@@ -17,7 +19,7 @@ func TestOutputForPeopleIsPlain(t *testing.T) {
 	if err := a.Print(nil, hostile); err != nil {
 		t.Fatal(err)
 	}
-	a.Say("%s", hostile)
+	a.Say("%s", escape.Block(hostile))
 	Finish(&says, errors.New(hostile))
 	if out.String() != shown {
 		t.Errorf("stdout has %q, want %q", out.String(), shown)
@@ -29,6 +31,17 @@ func TestOutputForPeopleIsPlain(t *testing.T) {
 		if got := Plain(same); got != same {
 			t.Errorf("%q became %q", same, got)
 		}
+	}
+}
+
+func TestAMessageKeepsUsersTextOnItsLine(t *testing.T) {
+	var says bytes.Buffer
+	a := &App{Args: []string{"--out=a\nb", "c\nd"}, Err: &says}
+	a.Say("%s: %v", "e\nf", errors.New("open a\nb\nand more"))
+	a.Finish(&says, errors.New("open c\nd"))
+	const want = `e\u{a}f: open a\u{a}b` + "\n  and more\n" + `lacre: open c\u{a}d` + "\n"
+	if says.String() != want {
+		t.Errorf("got %q, want %q", says.String(), want)
 	}
 }
 

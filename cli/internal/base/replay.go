@@ -21,6 +21,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
@@ -248,7 +249,7 @@ func Replayed[T any](ctx context.Context, a *App, r *ReplayRun, missing string,
 	})
 	bar.Stop()
 	if err == nil && (report.Verdict == receipt.Refuted || !report.Certified) {
-		a.Say("%s: the ledger is invalid, or no part of it is certified\n%s", missing, report)
+		a.Say("%s: the ledger is invalid, or no part of it is certified\n%s", missing, escape.Report(report))
 		err = Exit(ExitOf(report.Verdict))
 	} else if err == nil && report.Unconfirmed != "" {
 		a.Say("%s", report.Unconfirmed)

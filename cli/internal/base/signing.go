@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
@@ -245,6 +246,6 @@ func (a *App) PrintKey(file string, public crypto.PublicKey) error {
 	if err != nil {
 		return err
 	}
-	return a.Print(v, fmt.Sprintf("file        %s\nkind        %s\npublic key  %s\nSPKI digest %s\nkey id      %s\n",
+	return a.Print(v, escape.Sprintf("file        %s\nkind        %s\npublic key  %s\nSPKI digest %s\nkey id      %s\n",
 		v.File, v.Kind, v.PublicKey, v.SPKI, v.KeyID))
 }

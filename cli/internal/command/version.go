@@ -1,7 +1,6 @@
 package command
 
 import (
-	"fmt"
 	"runtime"
 
 	"github.com/spf13/cobra"
@@ -9,6 +8,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/platform/version"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
 )
@@ -34,12 +34,12 @@ func newVersion(a *base.App) *cobra.Command {
 				Modules []module `json:"modules"`
 			}{Version: version.String(), Go: runtime.Version(), Profile: profile.Version,
 				module: module{usual.Name + " " + usual.Version, usual.Digest}}
-			text := fmt.Sprintf("lacre    %s (%s)\nsandbox  profile %s\n", v.Version, v.Go, v.Profile)
+			text := escape.Sprintf("lacre    %s (%s)\nsandbox  profile %s\n", v.Version, v.Go, v.Profile)
 			for _, i := range instrument.All() {
 				for _, m := range i.Modules {
 					one := module{m.Name + " " + m.Version, m.Digest}
 					v.Modules = append(v.Modules, one)
-					text += fmt.Sprintf("module   %s, SHA-256 %s\n", one.Name, one.Digest)
+					text += escape.Sprintf("module   %s, SHA-256 %s\n", one.Name, one.Digest)
 				}
 			}
 			return a.Print(v, text)

@@ -2,7 +2,6 @@ package evidencecmd
 
 import (
 	"context"
-	"fmt"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -10,6 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/evidence"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 )
 
 func newEvidenceGet(a *base.App) *cobra.Command {
@@ -66,7 +66,7 @@ never a person.`,
 			if err := os.WriteFile(out, content, 0o600); err != nil {
 				return err
 			}
-			text := fmt.Sprintf("wrote    %s (%d bytes)\nthe access is on the ledger as record %d\n",
+			text := escape.Sprintf("wrote    %s (%d bytes)\nthe access is on the ledger as record %d\n",
 				out, len(content), index)
 			return a.Print(struct {
 				File   string `json:"file"`

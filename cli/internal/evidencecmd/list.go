@@ -2,7 +2,6 @@ package evidencecmd
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/view"
 )
@@ -60,17 +60,17 @@ func formatList(a *base.App, list []evidence.Piece) string {
 	brief := a.Brief()
 	var b strings.Builder
 	if brief && len(list) > 0 {
-		fmt.Fprintf(&b, "%8s  %-*s  %-7s %9s  type\n", "counter", shortDigits, "digest (prefix)", "status", "bytes")
+		escape.Fprintf(&b, "%8s  %-*s  %-7s %9s  type\n", "counter", shortDigits, "digest (prefix)", "status", "bytes")
 	}
 	for _, e := range list {
 		id := e.Digest.String()
 		if brief {
 			id = id[:shortDigits]
 		}
-		fmt.Fprintf(&b, "%8d  %s  %-7s %9d  %s\n", e.Counter, id, e.Standing, e.Size, e.MediaType)
+		escape.Fprintf(&b, "%8d  %s  %-7s %9d  %s\n", e.Counter, id, e.Standing, e.Size, e.MediaType)
 		writeObjections(&b, e)
 	}
-	fmt.Fprintf(&b, "%s named, %d absent\n", plural.Count(len(list), "piece"), evidence.Absent(list))
+	escape.Fprintf(&b, "%s named, %d absent\n", plural.Count(len(list), "piece"), evidence.Absent(list))
 	if brief {
 		return screen.Of(a.Out).Fold(b.String())
 	}
@@ -80,15 +80,15 @@ func formatList(a *base.App, list []evidence.Piece) string {
 // writeObjections writes why the measurement of a piece may not be used, if there is a reason.
 func writeObjections(b *strings.Builder, e evidence.Piece) {
 	if e.Assessment != nil && e.Assessment.Use == receipt.NoValue {
-		fmt.Fprintf(b, "          %s\n", e.Assessment.Headline)
+		escape.Fprintf(b, "          %s\n", e.Assessment.Headline)
 		for _, caveat := range e.Assessment.Caveats {
 			if caveat == receipt.CaveatToleranceUnknown || caveat == receipt.CaveatTooUncertain {
-				fmt.Fprintf(b, "          %s\n", caveat.Text())
+				escape.Fprintf(b, "          %s\n", caveat.Text())
 			}
 		}
 	}
 	for _, text := range e.Against {
-		fmt.Fprintf(b, "          AGAINST THE VALUE: %s\n", text)
+		escape.Fprintf(b, "          AGAINST THE VALUE: %s\n", text)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/hex"
-	"fmt"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
@@ -13,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/evidence"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
 
@@ -67,7 +67,7 @@ the SDK.`,
 			if err != nil {
 				return err
 			}
-			text := fmt.Sprintf("evidence %s\nsize     %d bytes, encrypted\ntype     %s\n",
+			text := escape.Sprintf("evidence %s\nsize     %d bytes, encrypted\ntype     %s\n",
 				piece.Digest, piece.Size, piece.MediaType)
 			return a.Print(struct {
 				Digest    digest.Digest `json:"digest"`

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/evidence"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/view"
 )
@@ -62,10 +63,10 @@ Exit code: 0 if the piece is kept or erased; 1 if it is absent.`,
 func formatPieces(meter string, list []evidence.Piece) string {
 	var b strings.Builder
 	for _, e := range list {
-		fmt.Fprintf(&b, "status    %s\n", e.Standing)
-		fmt.Fprintf(&b, "evidence  %s\n", e.Digest)
-		fmt.Fprintf(&b, "content   %s, %s encrypted\n", e.MediaType, plural.Count(e.Size, "byte"))
-		fmt.Fprintf(&b, "meter     %s, counter %d\n", meter, e.Counter)
+		escape.Fprintf(&b, "status    %s\n", e.Standing)
+		escape.Fprintf(&b, "evidence  %s\n", e.Digest)
+		escape.Fprintf(&b, "content   %s, %s encrypted\n", e.MediaType, plural.Count(e.Size, "byte"))
+		escape.Fprintf(&b, "meter     %s, counter %d\n", meter, e.Counter)
 		writeObjections(&b, e)
 	}
 	return b.String()

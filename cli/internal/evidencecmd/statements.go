@@ -5,7 +5,6 @@ import (
 	"crypto"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"time"
@@ -20,6 +19,7 @@ import (
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
@@ -61,7 +61,7 @@ func (o *statementFlags) submit(ctx context.Context, a *base.App, subject string
 		if err != nil {
 			return err
 		}
-		a.Say("%s", drafting.Brief(ctx, signed, nil))
+		a.Say("%s", escape.Block(drafting.Brief(ctx, signed, nil)))
 		if o.out != "" {
 			file, err := signed.Encode()
 			if err != nil {
@@ -76,7 +76,7 @@ func (o *statementFlags) submit(ctx context.Context, a *base.App, subject string
 		return a.Print(struct {
 			Subject string `json:"subject"`
 			Index   uint64 `json:"index"`
-		}{subject, answer.GetIndex()}, fmt.Sprintf("%s: the ledger has the statement as record "+
+		}{subject, answer.GetIndex()}, escape.Sprintf("%s: the ledger has the statement as record "+
 			"%d\n", subject, answer.GetIndex()))
 	})
 }

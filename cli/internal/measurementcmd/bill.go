@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/internal/reading/blocks"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/platform/userfile"
@@ -403,7 +404,7 @@ func (p *billPrinter) newTable() billTable {
 		return p.newCSV(withSteps)
 	}
 	buffer := bufio.NewWriter(p.app.Out)
-	return jsonTable{buffer: buffer, encoder: json.NewEncoder(buffer)}
+	return jsonTable{buffer: buffer, encoder: escape.NewEncoder(buffer)}
 }
 
 // A jsonTable writes each bill as one line of JSON.

@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/view"
 )
@@ -201,7 +202,7 @@ func (r *measurementsRun) printTotals(a *base.App, totals *measurements.Totals, 
 	case len(r.sum) > 0 && a.Brief():
 		return printTotal(a, totals, totals.Complete, totals.Assessment)
 	case len(r.sum) > 0:
-		return a.Print(totals, totals.String())
+		return a.Print(totals, escape.Fields(totals).String())
 	case totals.Measurements == 0:
 		a.Say("nothing new since %s was written", r.out)
 	default:

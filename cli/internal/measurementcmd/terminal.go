@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/casefile"
 	"github.com/lacre-metrology/lacre/cli/internal/screen"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 )
 
 const incompleteHeadline = "Incomplete: this total is not proven for the whole period\n"
@@ -19,7 +20,7 @@ const incompleteHeadline = "Incomplete: this total is not proven for the whole p
 // printTotal prints a bill or a sum, whose text opens with the assessment of its records, if there is one. An
 // incomplete total gets another first line, unless the assessment already forbids its use.
 func printTotal(a *base.App, total fmt.Stringer, complete bool, assessment *receipt.Assessment) error {
-	text := total.String()
+	text := escape.Fields(total).String()
 	tone := casefile.Tone(assessment)
 	if !complete && (assessment == nil || assessment.Use != receipt.NoValue) {
 		text = incompleteHeadline + text
@@ -37,9 +38,9 @@ func sayTotals(a *base.App, totals measurements.Totals, afterTable bool) {
 	if afterTable && screen.Of(a.Out).Terminal {
 		totals.Development = "" // the table's first line has it
 	}
-	text := strings.TrimSuffix(totals.String(), "\n")
+	text := strings.TrimSuffix(escape.Fields(&totals).String(), "\n")
 	if on := screen.Of(a.Err); on.Terminal {
 		text = on.Fold(text)
 	}
-	a.Say("%s", text)
+	a.Say("%s", escape.Block(text))
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/system/userdir"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/meter/conformance"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -112,7 +113,7 @@ func runConformance(a *base.App, args []string, vectors bool) error {
 			return fmt.Errorf("%s: %w; \"lacre meter conformance --challenge FILE\" writes an example", file, err)
 		}
 		outcomes[i] = conformity{file, judge(submission)}
-		fmt.Fprintf(&text, "%s\n%s", file, outcomes[i].Report)
+		escape.Fprintf(&text, "%s\n%s", file, escape.Report(outcomes[i].Report))
 		switch outcomes[i].Verdict {
 		case conformance.Failed:
 			code = base.ExitRefuted

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/meter"
 )
 
@@ -63,7 +64,7 @@ func runHeartbeat(ctx context.Context, a *base.App, m *MeterFlags, id string, ti
 	return a.Print(struct {
 		Meter  string `json:"meter"`
 		Newest uint64 `json:"newest_counter"`
-	}{id, newest}, fmt.Sprintf("heartbeat of %s, newest counter %d\n", id, newest))
+	}{id, newest}, escape.Sprintf("heartbeat of %s, newest counter %d\n", id, newest))
 }
 
 // deliverPending sends the samples in the outbox, and fails unless all of them are recorded.

@@ -3,13 +3,13 @@ package metering
 import (
 	"crypto"
 	"encoding/hex"
-	"fmt"
 	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/meter/tpm"
 	"github.com/lacre-metrology/lacre/operate/netdir"
@@ -94,7 +94,7 @@ func printKeys(a *base.App, dir string, public crypto.PublicKey, tls identity.SP
 		TLSFile string `json:"tls_file"`
 		TLSSPKI string `json:"tls_spki"`
 	}{signing, filepath.Join(dir, meter.TLSKeyFile), hex.EncodeToString(tls[:])}
-	return a.Print(keys, fmt.Sprintf("file        %s\nkind        %s\npublic key  %s\nkey id      %s\n\n"+
+	return a.Print(keys, escape.Sprintf("file        %s\nkind        %s\npublic key  %s\nkey id      %s\n\n"+
 		"TLS key     %s, whose digest is the value of --tls-spki\nSPKI digest %s\n",
 		keys.File, keys.Kind, keys.PublicKey, keys.KeyID, keys.TLSFile, keys.TLSSPKI))
 }

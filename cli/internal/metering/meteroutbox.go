@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/meter"
 )
@@ -121,19 +122,19 @@ func showOutbox(a *base.App, m *MeterFlags, id string, opened *meter.Meter) erro
 		s.MaxBytes, s.Receipts = stats.MaxBytes, stats.Receipts
 		state, limit = "", fmt.Sprintf(" of %d", s.MaxBytes)
 	}
-	text := fmt.Sprintf("meter     %s, next counter %d%s\npending   %s, %d%s bytes\n",
+	text := escape.Sprintf("meter     %s, next counter %d%s\npending   %s, %d%s bytes\n",
 		id, s.NextCounter, state, plural.Count(s.Pending, "sample"), s.PendingBytes, limit)
 	if s.Evidence > 0 {
 		pieces := fmt.Sprintf("%d pieces", s.Evidence) // released scripts search for "1 pieces"
 		if a.Brief() {
 			pieces = plural.Count(s.Evidence, "piece")
 		}
-		text += fmt.Sprintf("evidence  %s, %d bytes\n", pieces, s.EvidenceBytes)
+		text += escape.Sprintf("evidence  %s, %d bytes\n", pieces, s.EvidenceBytes)
 	}
 	text += fmt.Sprintf("receipts  %d\nrefused   %d\n", s.Receipts, len(b.Refused))
 	for _, r := range b.Refused {
 		s.Refused = append(s.Refused, shownRefusal{r.Counter, string(r.Reason), r.Detail, r.RefusedAt, r.Path})
-		text += fmt.Sprintf("  %d  %s: %s\n      %s\n", r.Counter, r.Reason, r.Detail, r.Path)
+		text += escape.Sprintf("  %d  %s: %s\n      %s\n", r.Counter, r.Reason, r.Detail, r.Path)
 	}
 	return a.Print(s, text)
 }

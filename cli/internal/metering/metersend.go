@@ -12,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/meter"
 )
@@ -247,7 +248,7 @@ func (m *MeterFlags) readTables(a *base.App, r *base.RecordingFlags, to *meter.R
 
 // confirm shows how the tables were understood, and fails unless the user agrees to sign them.
 func (m *MeterFlags) confirm(a *base.App, to *meter.Registration, planned *sendPlan) error {
-	a.Say("%s", previewText(planned.previews))
+	a.Say("%s", escape.Block(previewText(planned.previews)))
 	yes, err := a.AskYes("A signed interval cannot be replaced. Type yes to sign as meter " + to.MeterID + ": ")
 	if err != nil {
 		return err

@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/internal/toolchain/diagnose"
@@ -321,10 +322,10 @@ func sentText(sent []SentSample) string {
 	for _, s := range sent {
 		fmt.Fprintf(&b, "%6d  %s%s", s.Counter, s.outcome(), s.origin())
 		if s.Cause != "" {
-			fmt.Fprintf(&b, "\n        %s", s.Cause)
+			escape.Fprintf(&b, "\n        %s", s.Cause)
 		}
 		if s.Receipt != "" {
-			fmt.Fprintf(&b, "\n        receipt %s", s.Receipt)
+			escape.Fprintf(&b, "\n        receipt %s", s.Receipt)
 		}
 		b.WriteByte('\n')
 	}

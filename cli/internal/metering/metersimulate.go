@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/meter/simulate"
 )
@@ -110,7 +111,7 @@ func simulators() string {
 			}
 			fmt.Fprintf(&b, " %g", v)
 		}
-		fmt.Fprintf(&b, " %s\n  faults: %s\n", s.Varied.Unit, strings.Join(s.Faults, ", "))
+		escape.Fprintf(&b, " %s\n  faults: %s\n", s.Varied.Unit, strings.Join(s.Faults, ", "))
 	}
 	return strings.TrimSuffix(b.String(), "\n")
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
 	"github.com/lacre-metrology/lacre/internal/intake/importer"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/view"
 )
@@ -188,7 +189,7 @@ func runOCMFImport(ctx context.Context, a *base.App, o *ocmfImport, args []strin
 		out := oneStation(args[0], s, o.dry)
 		left = len(out.Left)
 		summary.Add("Meter", out.Meter)
-		err = errors.Join(err, a.Answer(out, out.text(s), summary))
+		err = errors.Join(err, a.Answer(out, escape.Fields(out).text(s), summary))
 	} else {
 		summary.Add("Fleet", plural.Count(s.Stations, "station"))
 		err = errors.Join(err, a.Answer(s, fleetText(s, o.dry), summary))
@@ -243,14 +244,14 @@ func oneStation(id string, s *importer.Summary, dry bool) *imported {
 
 func (i *imported) text(s *importer.Summary) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "meter %s: sessions %s %d, already on the ledger %d\n",
+	escape.Fprintf(&b, "meter %s: sessions %s %d, already on the ledger %d\n",
 		i.Meter, importedVerb(i.DryRun), i.Imported, i.Known)
 	writeKinds(&b, s, i.Meter)
 	for _, left := range i.Left {
-		fmt.Fprintf(&b, "left out: %s\n", left)
+		escape.Fprintf(&b, "left out: %s\n", left)
 	}
 	if len(i.Gaps) > 0 {
-		fmt.Fprintf(&b, "missing pages: %s\n", strings.Join(i.Gaps, ", "))
+		escape.Fprintf(&b, "missing pages: %s\n", strings.Join(i.Gaps, ", "))
 	}
 	return b.String()
 }
@@ -265,16 +266,17 @@ func importedVerb(dry bool) string {
 func writeKinds(b *strings.Builder, s *importer.Summary, meter string) {
 	const sealed = "only their readings are on the ledger; the full records are sealed as evidence"
 	if s.Named > 0 {
-		fmt.Fprintf(b, "%d of them name their driver: %s\n", s.Named, sealed)
+		escape.Fprintf(b, "%d of them name their driver: %s\n", s.Named, sealed)
 	}
 	if others := s.Sealed - s.Named; others > 0 {
-		fmt.Fprintf(b, "%d of them cannot be checked by the meter's module: %s\n", others, sealed)
+		escape.Fprintf(b, "%d of them cannot be checked by the meter's module: %s\n", others, sealed)
 	}
 	if s.Refused > 0 {
-		fmt.Fprintf(b, "%d of them have no energy value; \"lacre meter measurements %s\" shows why\n", s.Refused, meter)
+		escape.Fprintf(b, "%d of them have no energy value; \"lacre meter measurements %s\" shows why\n",
+			s.Refused, meter)
 	}
 	if s.Other > 0 {
-		fmt.Fprintf(b, "%s for pages outside whole sessions\n",
+		escape.Fprintf(b, "%s for pages outside whole sessions\n",
 			plural.Phrase(s.Other, "other measurement accounts", "other measurements account"))
 	}
 }
@@ -292,14 +294,15 @@ func fleetText(s *importer.Summary, dry bool) string {
 	b.WriteString(fleetLine(s, dry) + "\n")
 	writeKinds(&b, s, "METER")
 	if s.Queued > 0 {
-		fmt.Fprintf(&b, "%s records in the queue; the next import continues with them\n",
+		escape.Fprintf(&b, "%s records in the queue; the next import continues with them\n",
 			plural.Phrase(s.Queued, "station has", "stations have"))
 	}
 	for _, e := range s.Entries[:min(len(s.Entries), shownEntries)] {
-		fmt.Fprintf(&b, "%s: %s: %s\n", e.Status, e.Place, e.Cause)
+		escape.Fprintf(&b, "%s: %s: %s\n", e.Status, e.Place, e.Cause)
 	}
 	if s.List != "" && s.Left+s.Waiting > 0 {
-		fmt.Fprintf(&b, "%s lists them with their causes; --requeue tries them again, and --forget discards them\n", s.List)
+		escape.Fprintf(&b, "%s lists them with their causes; --requeue tries them again, and --forget discards them\n",
+			s.List)
 	}
 	return b.String()
 }

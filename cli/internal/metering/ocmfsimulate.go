@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/batch"
 )
 
@@ -88,7 +89,7 @@ its records without its key.`,
 			if err != nil {
 				return err
 			}
-			return a.Print(files, strings.Join(files, "\n")+"\n")
+			return a.Print(files, escape.Sprintf("%s\n", escape.Join(files, "\n")))
 		},
 	})
 	f := c.Flags()

@@ -9,6 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/internal/intake/intervalfile"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 )
 
@@ -114,7 +115,7 @@ func wattHoursText(counts, countsPerKWh int64) string {
 func previewText(previews []preview) string {
 	var b strings.Builder
 	line := func(subject, format string, args ...any) {
-		fmt.Fprintf(&b, "  %-10s %s\n", subject, fmt.Sprintf(format, args...))
+		escape.Fprintf(&b, "  %-10s %s\n", subject, fmt.Sprintf(format, args...))
 	}
 	for _, p := range previews {
 		fmt.Fprintln(&b, p.File)

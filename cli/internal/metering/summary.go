@@ -93,10 +93,10 @@ func (m *MeterFlags) checkCommands(id string, counter uint64) (next []string) {
 	if m.Server != "" && m.Dir == "" { // that server is a gateway
 		next = append(next, "add a replica's --server and --spki to the first command:")
 	}
-	file := shell.Quoted(fmt.Sprintf("%s-%d.tlog", id, counter))
+	quotedFile := shell.Path(fmt.Sprintf("%s-%d.tlog", id, counter))
 	trustFile := cmp.Or(m.Trust.File, m.Trust.Source())
-	get := fmt.Sprintf("lacre receipt get %s %d -o %s", shell.Quoted(id), counter, file)
-	verify := "lacre receipt verify " + file + " --trust " + shell.Quoted(trustFile)
+	get := fmt.Sprintf("lacre receipt get %s %d -o %s", shell.Quoted(id), counter, quotedFile)
+	verify := "lacre receipt verify " + quotedFile + " --trust " + shell.Path(trustFile)
 	return append(next, get+m.NetworkFlag(), verify)
 }
 

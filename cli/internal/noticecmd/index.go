@@ -2,7 +2,6 @@ package noticecmd
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"slices"
 	"strconv"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/table"
 )
 
@@ -117,7 +117,7 @@ func (r *indexRow) cells() []any {
 // newIndex starts the index on stdout, and returns a function that prints one row without buffering.
 func newIndex(a *base.App) (write func(*indexRow) error, err error) {
 	if a.JSON {
-		encoder := json.NewEncoder(a.Out)
+		encoder := escape.NewEncoder(a.Out)
 		encoder.SetEscapeHTML(false)
 		return func(r *indexRow) error { return encoder.Encode(r) }, nil
 	}

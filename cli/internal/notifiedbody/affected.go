@@ -17,6 +17,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/reading/blocks"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/view"
 )
@@ -193,7 +194,7 @@ func runAffected(ctx context.Context, a *base.App, r *affectedRun) error {
 func (r *affectedRun) printTotal(a *base.App, total *affected.Total) error {
 	if !a.Brief() || r.csv {
 		a.SayTrust(&r.Trust)
-		a.Say("%s", strings.TrimSuffix(total.String(), "\n"))
+		a.Say("%s", escape.Block(strings.TrimSuffix(escape.Fields(total).String(), "\n")))
 		return nil
 	}
 	s := summariseAffected(total)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -98,17 +98,17 @@ func runHistory(ctx context.Context, a *base.App, t *base.Target, tr *base.Trust
 			Statement: e.Envelope.Digest().String(),
 			Type:      e.Envelope.PayloadType, Payload: base64.StdEncoding.EncodeToString(e.Envelope.Payload), Text: text,
 		}
-		fmt.Fprintf(&b, "record %d in block %d at %s, statement %s\n", e.Index, e.Height, entry.BlockTime,
+		escape.Fprintf(&b, "record %d in block %d at %s, statement %s\n", e.Index, e.Height, entry.BlockTime,
 			entry.Statement)
 		for _, s := range e.Signers {
 			entry.SignedBy = append(entry.SignedBy, historySigner(s))
 			who := cmp.Or(s.Who, "a key that the ledger names, such as a meter's")
-			fmt.Fprintf(&b, "  signed by %s, key %s\n", who, s.KeyID)
+			escape.Fprintf(&b, "  signed by %s, key %s\n", who, s.KeyID)
 		}
 		b.WriteString("  " + strings.ReplaceAll(strings.TrimRight(text, "\n"), "\n", "\n  ") + "\n\n")
 		v.Statements = append(v.Statements, entry)
 	}
-	fmt.Fprintf(&b, "%s about %s, complete up to block %d of %s, verified with trust bundle %s\n",
+	escape.Fprintf(&b, "%s about %s, complete up to block %d of %s, verified with trust bundle %s\n",
 		plural.Count(len(h.Entries), "statement"), subject, h.CertifiedHeight, v.BlockTime, bundle.Digest())
 	summary, err := summariseModuleHistory(subject, h)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/table"
 	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
@@ -54,10 +55,10 @@ func listApprovals(ctx context.Context, a *base.App, t *base.Target, when time.T
 	}
 	var b strings.Builder
 	for _, l := range list {
-		fmt.Fprintf(&b, "%s  %s %s  %s\n  policy %s, valid from %s until %s, statement %s\n", l.Algorithm,
+		escape.Fprintf(&b, "%s  %s %s  %s\n  policy %s, valid from %s until %s, statement %s\n", l.Algorithm,
 			l.Name, l.Version, l.Status, l.Policy, l.NotBefore, l.NotAfter, l.Statement)
 		if l.Successor != "" {
-			fmt.Fprintf(&b, "  superseded from %s by %s\n", l.SupersededFrom, l.Successor)
+			escape.Fprintf(&b, "  superseded from %s by %s\n", l.SupersededFrom, l.Successor)
 		}
 	}
 	if len(list) == 0 {
@@ -111,7 +112,7 @@ func narrowApprovals(list []typeapproval.Listed) string {
 		name := l.Name + " " + l.Version
 		rows.Row(name, l.Status, dateOf(l.NotBefore), dateOf(l.NotAfter), fmt.Sprintf("%.12s", l.Algorithm))
 		if l.Successor != "" {
-			fmt.Fprintf(&notes, "%s is superseded from %s by %.12s\n", name, l.SupersededFrom, l.Successor)
+			escape.Fprintf(&notes, "%s is superseded from %s by %.12s\n", name, l.SupersededFrom, l.Successor)
 		}
 	}
 	return rows.String() + notes.String()

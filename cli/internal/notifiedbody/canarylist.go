@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 )
 
 // canaryList is the command line of `canary list` and `canary show`.
@@ -124,7 +125,7 @@ func runCanaryList(ctx context.Context, a *base.App, r *canaryList) error {
 	}
 	summary := summariseCanaries(list)
 	a.NameTrust(&summary, &r.Trust)
-	if err := a.Answer(list, list.String(), summary); err != nil {
+	if err := a.Answer(list, escape.Fields(list).String(), summary); err != nil {
 		return err
 	}
 	written := a.KeepState(r.State, report.State)

@@ -20,6 +20,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/netdir"
@@ -117,7 +118,7 @@ func runCanaryPrepare(ctx context.Context, a *base.App, p *canaryPrepare, meterI
 		Last       uint64        `json:"last_counter"`
 		Commitment digest.Digest `json:"commitment"`
 	}{p.id, t.Meter, first, last, commitment},
-		fmt.Sprintf("%s for counters %d to %d of meter %s in %s; keep it secret until the reveal\nwrote "+
+		escape.Sprintf("%s for counters %d to %d of meter %s in %s; keep it secret until the reveal\nwrote "+
 			"the draft of commitment %s, to be signed, to %s\n",
 			plural.Count(len(t.Vectors), "vector"), first, last, t.Meter, p.out, commitment, p.draft))
 }

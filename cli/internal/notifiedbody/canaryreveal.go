@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -100,7 +101,7 @@ func revealCanary(ctx context.Context, a *base.App, t *base.Target, test *canary
 		if message.GetVerdicts()[i] != recordv1.CanaryVerdict_CANARY_VERDICT_MATCH {
 			bad++
 		}
-		fmt.Fprintf(&text, "%6d  %-8s  %s\n", line.Counter, line.Verdict, line.Detail)
+		escape.Fprintf(&text, "%6d  %-8s  %s\n", line.Counter, line.Verdict, line.Detail)
 	}
 	if message.Header, err = t.Desk(nil).Header(ctx, record.SubjectCanary(test.ID)); err != nil {
 		return err
@@ -111,7 +112,7 @@ func revealCanary(ctx context.Context, a *base.App, t *base.Target, test *canary
 	if err := statements.WriteNoted(ctx, a, t, draft, known, message); err != nil {
 		return err
 	}
-	fmt.Fprintf(&text, "%d of %d match; wrote the draft of the reveal, to be signed, to %s\n", len(lines)-bad,
+	escape.Fprintf(&text, "%d of %d match; wrote the draft of the reveal, to be signed, to %s\n", len(lines)-bad,
 		len(lines), draft)
 	summary := summariseReveal(test.ID, lines, draft)
 	if advice := billAgainAdvice(lines); advice != "" {

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,6 +21,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/notified/enrolling"
 	"github.com/lacre-metrology/lacre/internal/review/attestation"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/meter/enrolment"
 )
 
@@ -152,7 +152,7 @@ func (e *enrolled) admit(a *base.App, draft *drafting.Draft) error {
 	if err != nil {
 		return refused(e.path, err)
 	}
-	a.Say("enrolment %s:\n  %s", e.path, strings.Join(findings, "\n  "))
+	a.Say("enrolment %s:\n  %s", e.path, escape.Join(findings, "\n  "))
 	if e.cover == nil {
 		return nil
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/notified/labtest"
 	"github.com/lacre-metrology/lacre/internal/notified/sitelink"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/text/walltime"
 	"github.com/lacre-metrology/lacre/internal/view"
@@ -238,7 +239,7 @@ func (m *meterCompare) present(a *base.App, report *comparison.Report) error {
 			return err
 		}
 		printed.SHA256 = sum.String()
-		text += fmt.Sprintf("report %s, SHA-256 %s\n", m.out, printed.SHA256)
+		text += escape.Sprintf("report %s, SHA-256 %s\n", m.out, printed.SHA256)
 		summary.Add("Report", m.out+", SHA-256 "+printed.SHA256)
 	}
 	defer func() { // below the verdict, where they are seen
@@ -256,7 +257,7 @@ func (m *meterCompare) present(a *base.App, report *comparison.Report) error {
 		if err != nil {
 			return err
 		}
-		text += fmt.Sprintf("certificate %s\n", m.certificate)
+		text += escape.Sprintf("certificate %s\n", m.certificate)
 		summary.Add("Certificate", m.certificate)
 	} else if m.certificate != "" {
 		defer a.Say("no certificate was written, because the meter did not pass")
@@ -265,7 +266,7 @@ func (m *meterCompare) present(a *base.App, report *comparison.Report) error {
 		printed.Suspend = fmt.Sprintf("lacre meter status suspend %s --reason 'failed comparison with a reference, "+
 			"report sha256:%s' --out suspend-%[1]s.json", report.Meter, sum)
 		if m.Dir != "" {
-			printed.Suspend += " --network " + shell.Quoted(m.Dir)
+			printed.Suspend += " --network " + shell.Path(m.Dir)
 		}
 		defer a.Say("keep the report (--out), and draft a suspension that names it with:\n  %s", printed.Suspend)
 	}
@@ -331,15 +332,15 @@ func (m *meterCompare) certified(ctx context.Context, table *comparison.Table,
 // comparisonText formats a comparison for a terminal, with the verdict last.
 func comparisonText(r *comparison.Report) string {
 	summary := strings.TrimSuffix(r.Summary+" ("+r.Bias()+")", " ()")
-	return fmt.Sprintf("%s%s: %s\n", pointsText(r), strings.ToUpper(string(r.Verdict)), summary)
+	return escape.Sprintf("%s%s: %s\n", escape.Block(pointsText(r)), strings.ToUpper(string(r.Verdict)), summary)
 }
 
 // pointsText formats a comparison without its verdict.
 func pointsText(r *comparison.Report) string {
 	const mostUnpaired = 10
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s, %s, against column %q\n", r.Subject, r.Quantity(), r.Reference.Column)
-	fmt.Fprintf(&b, "permissible error: %s\nuncertainty U: %s\n\n", strings.Join(r.Permissible, "; "),
+	escape.Fprintf(&b, "%s, %s, against column %q\n", r.Subject, r.Quantity(), r.Reference.Column)
+	escape.Fprintf(&b, "permissible error: %s\nuncertainty U: %s\n\n", strings.Join(r.Permissible, "; "),
 		r.Reference.Uncertainty)
 	const line = "%5v %11s %11s %11s %9s %11s  %-12s  %s\n"
 	if len(r.Points) > 0 {
@@ -351,7 +352,7 @@ func pointsText(r *comparison.Report) string {
 	}
 	for _, p := range r.Points {
 		if p.Outside {
-			fmt.Fprintf(&b, "outside: line %d: error %s at %s, with a stated uncertainty of %s: En %s\n", p.Line,
+			escape.Fprintf(&b, "outside: line %d: error %s at %s, with a stated uncertainty of %s: En %s\n", p.Line,
 				p.Error, p.Reference, p.Stated, p.En)
 		}
 	}
@@ -363,15 +364,15 @@ func pointsText(r *comparison.Report) string {
 	}
 	for i, o := range r.Omissions[r.Counts.NotJudged:] {
 		if i == mostUnpaired {
-			fmt.Fprintf(&b, "and %s, which --out and --json list\n",
+			escape.Fprintf(&b, "and %s, which --out and --json list\n",
 				plural.Count(r.Counts.Unpaired-i, "more measurement"))
 			break
 		}
-		fmt.Fprintf(&b, "%s: %s: %s\n", o.Kind, o.Measurement, o.Cause)
+		escape.Fprintf(&b, "%s: %s: %s\n", o.Kind, o.Measurement, o.Cause)
 	}
 	b.WriteByte('\n')
 	for _, note := range slices.Concat(r.Notes, r.Reservations) {
-		fmt.Fprintf(&b, "note: %s\n", note)
+		escape.Fprintf(&b, "note: %s\n", note)
 	}
 	return b.String()
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/internal/notified/comparison"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -58,12 +59,12 @@ contact with the others by the capture time.`,
 			if err != nil {
 				return err
 			} else if body == "" {
-				return a.PrintFolded(shown, shown.String())
+				return a.PrintFolded(shown, escape.Fields(shown).String())
 			}
 			return a.PrintFolded(struct {
 				*history.Meter
 				Body string `json:"responsible_body"`
-			}{shown, body}, fmt.Sprintf("%sresponsible body: %s\n", shown, body))
+			}{shown, body}, escape.Sprintf("%sresponsible body: %s\n", escape.Report(shown), body))
 		},
 	})
 	t.Flags(c)
@@ -81,12 +82,12 @@ func checkReport(a *base.App, shown *history.Meter, file string) error {
 	if err != nil {
 		return err
 	}
-	sum, text := digest.Plain(content).String(), shown.String()
+	sum, text := digest.Plain(content).String(), escape.Fields(shown).String()
 	records := []uint64{}
 	for _, st := range shown.Statements {
 		if st.Report == sum {
 			records = append(records, st.Index)
-			text += fmt.Sprintf("%s is the report that record %d names\n", file, st.Index)
+			text += escape.Sprintf("%s is the report that record %d names\n", file, st.Index)
 		}
 	}
 	if err := a.PrintFolded(struct {

@@ -3,7 +3,6 @@ package notifiedbody
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/text/table"
 	"github.com/lacre-metrology/lacre/internal/view"
@@ -74,7 +74,7 @@ The list comes from one replica and is not verified. Use
 			if a.Brief() {
 				return a.Print(list, narrowRegister(list, screen.Of(a.Out).Columns))
 			}
-			return a.Print(list, list.Text())
+			return a.Print(list, escape.Fields(list).Text())
 		},
 	})
 	t.Flags(c)
@@ -121,6 +121,6 @@ func narrowRegister(list *register.Register, columns int) string {
 	if list.KnownUntil != "" {
 		asOf += ", by the ledger of " + list.KnownUntil
 	}
-	return fmt.Sprintf("%s%d of %s, as of %s; --details has all columns\n", rows, len(list.Meters),
+	return escape.Sprintf("%s%d of %s, as of %s; --details has all columns\n", escape.Block(rows), len(list.Meters),
 		plural.Count(list.Registered, "meter"), asOf)
 }

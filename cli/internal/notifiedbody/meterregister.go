@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 )
@@ -216,7 +217,7 @@ func runRegister(ctx context.Context, a *base.App, r *registration, id string, g
 	if s.SpacingMillimetres > 0 {
 		apart = fmt.Sprintf(", %d mm apart", s.SpacingMillimetres)
 	}
-	return a.PrintFolded(placed, fmt.Sprintf("meter %s is registered: %s at %s Hz%s\nstatement %s is "+
+	return a.PrintFolded(placed, escape.Sprintf("meter %s is registered: %s at %s Hz%s\nstatement %s is "+
 		"record %d, certified at height %d\n",
 		id, plural.Count(s.Channels, "channel"), approval.ShortDecimal(int64(s.SampleRateMillihertz), -3), apart,
 		placed.Statement, placed.Index, placed.CertifiedHeight))

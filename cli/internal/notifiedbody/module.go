@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/toolchain/diagnose"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
@@ -65,7 +66,7 @@ Exit code: 0 the module conforms to the profile; 1 it does not.`,
 			}
 			i := inspect(args[0], module)
 			i.explain(a, module)
-			return conclude(a, i, i.text(), i.summary(), base.RefutedIf(!i.Valid))
+			return conclude(a, i, escape.Fields(i).text(), i.summary(), base.RefutedIf(!i.Valid))
 		},
 	})
 	return a.Summarising(c)
@@ -106,13 +107,13 @@ func (i *inspected) explain(a *base.App, module []byte) {
 
 func (i *inspected) text() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "file      %s, %d bytes\nSHA-256   %s\n", i.File, i.Bytes, i.Digest)
+	escape.Fprintf(&b, "file      %s, %d bytes\nSHA-256   %s\n", i.File, i.Bytes, i.Digest)
 	if !i.Valid {
-		fmt.Fprintf(&b, "refused   %s\ncause     %s\nnot within profile %s\n", i.Detail, i.explanation, i.Profile)
+		escape.Fprintf(&b, "refused   %s\ncause     %s\nnot within profile %s\n", i.Detail, i.explanation, i.Profile)
 		return b.String()
 	}
 	l := i.Layout
-	fmt.Fprintf(&b, "module    %s %s, %s\nmemory    %d bytes\ninput     %d to %d (%d bytes)\noutput    "+
+	escape.Fprintf(&b, "module    %s %s, %s\nmemory    %d bytes\ninput     %d to %d (%d bytes)\noutput    "+
 		"%d to %d (%d bytes)\nwithin profile %s\n",
 		i.Name, i.Version, plural.Count(l.Functions, "function"), l.MemoryBytes,
 		l.InputPtr, l.InputPtr+l.InputCap, l.InputCap,

@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/toolchain/diagnose"
 	"github.com/lacre-metrology/lacre/internal/toolchain/funcnames"
 	"github.com/lacre-metrology/lacre/operate/fit"
@@ -36,13 +37,13 @@ func readNames(a *base.App, file string, module []byte) []string {
 
 // failureText formats a failure as indented lines.
 func failureText(f *diagnose.Failure) string {
-	text := fmt.Sprintf("  %s: %s\n", f.Outcome, f.Cause)
+	text := escape.Sprintf("  %s: %s\n", f.Outcome, f.Cause)
 	for i, function := range f.Calls {
 		relation := "called by"
 		if i == 0 {
 			relation = "in"
 		}
-		text += fmt.Sprintf("    %s %s\n", relation, function)
+		text += escape.Sprintf("    %s %s\n", relation, function)
 	}
 	return text + "  Remedy: " + f.Remedy + "\n"
 }
@@ -158,6 +159,6 @@ func (s *suspects) explain(ctx context.Context, a *base.App, file string, module
 			continue
 		}
 		shown = append(shown, failure)
-		a.Say("the module failed on %q:\n%s", all[i].name, strings.TrimSuffix(failureText(failure), "\n"))
+		a.Say("the module failed on %q:\n%s", all[i].name, escape.Block(strings.TrimSuffix(failureText(failure), "\n")))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/internal/notified/comparison"
 	"github.com/lacre-metrology/lacre/internal/notified/labtest"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/fit"
 )
 
@@ -131,7 +132,7 @@ func printLabTest(a *base.App, result *labtest.Result, fits *fit.Report) error {
 		Verdict  receipt.Verdict `json:"verdict"`
 		TypeTest *labtest.Report `json:"type_test"`
 	}{Report: fits, Verdict: result.Verdict.Verdict(), TypeTest: result.Report}
-	text := result.Text()
+	text := escape.Fields(result).Text()
 	if result.Comparison != nil {
 		points := pointsText(result.Comparison)
 		for _, warning := range result.Comparison.Warnings {

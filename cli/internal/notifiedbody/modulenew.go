@@ -7,6 +7,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/starter"
+	"github.com/lacre-metrology/lacre/platform/shell"
 )
 
 // NewModuleNew returns the command "lacre module new".
@@ -36,7 +37,7 @@ the characters a-z, 0-9 and -.`,
 				return err
 			}
 			a.Say("wrote the folder %s; build the module with:\n  cd %s && sh build.sh\n%s has the next steps", name,
-				name, filepath.Join(name, "README.md"))
+				shell.Path(name), filepath.Join(name, "README.md"))
 			return nil
 		},
 	}

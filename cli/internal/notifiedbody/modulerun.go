@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/toolchain/diagnose"
 	"github.com/lacre-metrology/lacre/operate/fit"
 )
@@ -148,24 +149,24 @@ func runModule(ctx context.Context, a *base.App, r *moduleRun, file string) erro
 
 func (r *explainedResult) text(schema *approval.Schema) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s: %s, fuel %d\n", r.Name, r.Code, r.Fuel)
+	escape.Fprintf(&b, "%s: %s, fuel %d\n", r.Name, r.Code, r.Fuel)
 	if r.Cause != "" {
-		fmt.Fprintf(&b, "  %s\n", r.Cause)
+		escape.Fprintf(&b, "  %s\n", r.Cause)
 	} else if r.Malformed() {
-		fmt.Fprintf(&b, "  %s\n", drafting.Misfit(schema))
+		escape.Fprintf(&b, "  %s\n", drafting.Misfit(schema))
 	}
 
 	if r.Code != "VALID" && len(r.Values) > 0 {
 		fmt.Fprintln(&b, "  no measured values; the module's diagnostics:")
 	}
 	for _, v := range r.Values {
-		fmt.Fprintf(&b, "  %-27s %s\n", v.Name, v.Quantity())
+		escape.Fprintf(&b, "  %-27s %s\n", v.Name, v.Quantity())
 	}
 
 	if r.Failure != nil {
 		b.WriteString(failureText(r.Failure))
 	} else if r.Why != "" {
-		fmt.Fprintf(&b, "  %s\n", r.Why)
+		escape.Fprintf(&b, "  %s\n", r.Why)
 	}
 	return b.String()
 }

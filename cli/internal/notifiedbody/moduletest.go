@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/notified/labtest"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/toolchain/diagnose"
 	"github.com/lacre-metrology/lacre/operate/fit"
 	"github.com/lacre-metrology/lacre/operate/typetest"
@@ -202,7 +203,8 @@ func runModuleTest(c *cobra.Command, a *base.App, m *moduleTest, module []byte) 
 	if _, known := instrument.ByModule(digest.Plain(module)); known == nil && m.schema == "" && !report.Held {
 		defer a.Say("this was the test of a built-in instrument; for another instrument, give --schema FILE")
 	}
-	return conclude(a, report, report.String(), m.summariseTypeTest(report, f), base.RefutedIf(!report.Held))
+	return conclude(a, report, escape.Fields(report).String(), m.summariseTypeTest(report, f),
+		base.RefutedIf(!report.Held))
 }
 
 // testWithSchema checks the module against its schema, and tests it on recordings if the flags ask for that. The first
@@ -241,7 +243,7 @@ func testWithSchema(ctx context.Context, a *base.App, m *moduleTest, module []by
 		r.Verdict = receipt.Refuted
 		r.Detail = fault
 	}
-	text := fmt.Sprintf("module   SHA-256 %s\nresults  %s\n%s\n", digest.Plain(module), r.Detail, r.Verdict)
+	text := escape.Sprintf("module   SHA-256 %s\nresults  %s\n%s\n", digest.Plain(module), r.Detail, r.Verdict)
 	return true, a.Conclude(r, text, base.ExitOf(r.Verdict))
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/notified/comparison"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/notified/enrolling"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/usererr"
 	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/netdir"
@@ -102,7 +103,7 @@ func (o *officeRun) run(ctx context.Context, a *base.App) error {
 		defer os.RemoveAll(dir) //nolint:errcheck // its link ends with the office.
 	}
 	err = a.Print(map[string]string{"inbox": config.Inbox, "link": server.Link()},
-		fmt.Sprintf("inbox  %s\noffice %s\n       paste this link into your browser, unchanged; it works once\n"+
+		escape.Sprintf("inbox  %s\noffice %s\n       paste this link into your browser, unchanged; it works once\n"+
 			"ready; Ctrl-C closes the office\n", config.Inbox, server.Link()))
 	if err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/text/table"
 	"github.com/lacre-metrology/lacre/internal/view"
@@ -160,7 +161,7 @@ func newResponsibilityList(a *base.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.Print(list, list.text(a.Brief()))
+			return a.Print(list, escape.Fields(list).text(a.Brief()))
 		},
 	})
 	t.Flags(c)
@@ -264,10 +265,10 @@ func (l *responsibilityList) text(brief bool) string {
 	}
 	var text strings.Builder
 	text.WriteString(rows.String())
-	fmt.Fprintf(&text, "notified bodies at block %d: %s\n", l.CertifiedHeight, strings.Join(l.NotifiedBodies, ", "))
+	escape.Fprintf(&text, "notified bodies at block %d: %s\n", l.CertifiedHeight, strings.Join(l.NotifiedBodies, ", "))
 	for _, authority := range l.Authorities {
 		scope := cmp.Or(strings.Join(authority.NotifiedBodies, ", "), "all bodies")
-		fmt.Fprintf(&text, "authority %s may suspend the meters and modules of %s, with %d of %s\n",
+		escape.Fprintf(&text, "authority %s may suspend the meters and modules of %s, with %d of %s\n",
 			authority.ID, scope, authority.Threshold, plural.Count(len(authority.Keys), "key"))
 	}
 	return text.String()

@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 	"github.com/lacre-metrology/lacre/platform/follower"
@@ -59,7 +60,7 @@ func showResponsibility(ctx context.Context, a *base.App, desk *drafting.Desk, t
 		return fmt.Errorf(`no subject matches %.80q (as of block %d); see "lacre responsibility list"`, typed,
 			list.CertifiedHeight)
 	}
-	return a.Print(list, list.text(a.Brief()))
+	return a.Print(list, escape.Fields(list).text(a.Brief()))
 }
 
 // subjectOn converts a subject from the command line to the ledger's form.

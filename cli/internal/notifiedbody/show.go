@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/internal/reading/blocks"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -78,7 +79,7 @@ func sayTrust(a *base.App, t *base.Target, ledger *follower.Snapshot) {
 		a.Say("trust: %s", basis)
 	}
 	if warning != "" {
-		a.Say("%s", base.FoldProse(screen.Of(a.Err), "warning: "+warning))
+		a.Say("%s", escape.Block(base.FoldProse(screen.Of(a.Err), "warning: "+escape.Line(warning))))
 	}
 }
 

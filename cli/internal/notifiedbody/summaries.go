@@ -237,7 +237,7 @@ func summariseReveal(id string, results []canary.Compared, draft string) base.Su
 	s.Verdict = fmt.Sprintf("%s: canary %s, %d of %s as expected", word, id, s.Passed,
 		plural.Count(len(results), "result"))
 	s.Next = []string{"Nothing is published until you sign and submit the draft. Review it:",
-		"lacre statement show " + shell.Quoted(draft)}
+		"lacre statement show " + shell.Path(draft)}
 	return s
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/nationaltable"
 )
@@ -135,9 +136,10 @@ func listTables(ctx context.Context, a *base.App, t *base.Target, networkID, id 
 		if l.Replaced {
 			when = "replaced and never in force (planned for " + l.ValidFrom + ")"
 		}
-		fmt.Fprintf(&b, "%s version %d, %s, record %d\n  %s\n  %s\n", l.ID, l.Version, when, l.Index, l.Bands, l.Source)
+		escape.Fprintf(&b, "%s version %d, %s, record %d\n  %s\n  %s\n",
+			l.ID, l.Version, when, l.Index, l.Bands, l.Source)
 		if body, _ := drafting.Responsible(snapshot, "table/"+l.ID); body != "" { // it reads only resident keys.
-			fmt.Fprintf(&b, "  responsible body: %s\n", body)
+			escape.Fprintf(&b, "  responsible body: %s\n", body)
 		}
 	}
 	if len(list) == 0 {

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/nationaltable"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 )
@@ -35,7 +36,7 @@ unit is assumed.`,
 			if err != nil {
 				return err
 			}
-			return a.Print(v, v.String())
+			return a.Print(v, escape.Fields(v).String())
 		},
 	})
 }

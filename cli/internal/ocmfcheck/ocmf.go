@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -18,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 	"github.com/lacre-metrology/lacre/internal/system/portable"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
@@ -81,9 +81,10 @@ func resultOf(report *charging.Report) *base.Result {
 // printReport prints the whole report. At a terminal, it wraps the lines and paints the verdict.
 func printReport(a *base.App, report *charging.Report) error {
 	if !a.Brief() {
-		return a.Print(report, report.String())
+		return a.Print(report, escape.Fields(report).String())
 	}
-	_, err := io.WriteString(a.Out, screen.Of(a.Out).FoldVerdict(toneOf(report), base.Plain(report.String())))
+	text := base.Plain(escape.Fields(report).String())
+	_, err := io.WriteString(a.Out, screen.Of(a.Out).FoldVerdict(toneOf(report), text))
 	return err
 }
 
@@ -194,7 +195,7 @@ too weak for new approvals.`,
 				list[i] = "--parameter=" + v.Name + "=" + v.Text
 				named[v.Name] = v.Text
 			}
-			return a.Print(named, strings.Join(list, "\n")+"\n")
+			return a.Print(named, escape.Sprintf("%s\n", escape.Join(list, "\n")))
 		},
 	})
 }

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"compress/flate"
 	"context"
-	"encoding/csv"
 	"encoding/xml"
 	"fmt"
 	"io"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/text/table"
 )
 
 // A rowSource calls write for each row of a table, and stops at the first error.
@@ -45,7 +45,7 @@ func (o *Office) export(r *request) error {
 	present := r.desk.AtPresent().Network
 	err = present.Replica(r.Context(), func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		return format(file, func(write func([]string) error) error {
-			return o.register.Export(ctx, client, r.filter(), time.Now(), write)
+			return o.register.ExportUnguarded(ctx, client, r.filter(), time.Now(), write)
 		})
 	})
 	if err != nil {
@@ -66,12 +66,11 @@ func writeCSV(w io.Writer, rows rowSource) error {
 	if _, err := io.WriteString(w, "\ufeff"); err != nil {
 		return err
 	}
-	out := csv.NewWriter(w)
-	if err := rows(out.Write); err != nil {
+	out := table.NewCSV(w)
+	if err := rows(func(cells []string) error { return out.Row(table.Cells(cells)...) }); err != nil {
 		return err
 	}
-	out.Flush()
-	return out.Error()
+	return out.Flush()
 }
 
 // columnLetters returns a spreadsheet's name for the column with index i.
@@ -156,7 +155,8 @@ func writeWorksheet(w io.Writer, rows rowSource) error {
 			for _, part := range [...]string{`<c r="`, columnLetters(c), line, `" s="1" t="inlineStr"><is><t>`} {
 				row.WriteString(part)
 			}
-			if err := xml.EscapeText(&row, []byte(strings.ReplaceAll(text, "_x", "_x005F_x"))); err != nil {
+			text = strings.ReplaceAll(table.Cell(text), "_x", "_x005F_x")
+			if err := xml.EscapeText(&row, []byte(text)); err != nil {
 				return err
 			}
 			row.WriteString(`</t></is></c>`)

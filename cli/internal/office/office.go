@@ -31,7 +31,6 @@ import (
 
 	"golang.org/x/net/netutil"
 
-	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -182,9 +181,6 @@ func (o *Office) isConfirmed(d digest.Digest) bool {
 	_, ok := o.confirmed.Load(d)
 	return ok
 }
-
-// plain makes characters visible that could hide or reorder text, as the command line does.
-func plain(text string) string { return base.Plain(text) }
 
 // These limits apply separately to the reviews, the results and the documents in memory.
 const (

@@ -295,7 +295,7 @@ func (r *request) respond(status int, name, title string, data any) error {
 	}
 	r.w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	r.w.WriteHeader(status)
-	io.WriteString(r.w, plain(b.String())) //nolint:errcheck // the browser has left.
+	io.WriteString(r.w, base.Plain(b.String())) //nolint:errcheck // the browser has left.
 	return nil
 }
 

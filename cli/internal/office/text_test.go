@@ -29,16 +29,21 @@ func TestTextStaysText(t *testing.T) {
 }
 
 func TestExportRoundTripsWithoutFormulas(t *testing.T) {
-	const site, seal = `=HYPERLINK("x"), São_x0041_ <Paulo>`, "0047"
+	const site, seal = `=HYPERLINK("x"), São_x0041_ <Paulo>;=1+1` + "\x1b[2J", "0047"
+	const shown = `=HYPERLINK("x"), São_x0041_ <Paulo>;=1+1\u{1b}[2J`
 	e := start(t, t.TempDir())
-	e.do(recorded, e.registration("exported", "site="+site, "seal="+seal).path, "action=sign", "key=0")
-	for _, name := range []string{"register.csv", "register.xlsx"} {
+	e.do(recorded, e.registration("exported", "site="+site, "seal="+seal).path, "action=sign", "key=0",
+		"intended=on") // answers the question about the control character
+	for name, cell := range map[string]string{
+		"register.csv":  "'" + strings.Replace(shown, ";", ";'", 1),
+		"register.xlsx": shown, // a cell that is typed as text needs no apostrophe
+	} {
 		file := filepath.Join(t.TempDir(), name)
 		content := e.send(e.newRequest("export/" + name + "?search=exported")).body
 		check(t, os.WriteFile(file, []byte(content), 0o600))
 		table, _, err := batch.ReadTable(file, "")
 		check(t, err)
-		if rows := table.Rows(); len(rows) != 2 || !slices.Contains(rows[1].Cells, "'"+site) {
+		if rows := table.Rows(); len(rows) != 2 || !slices.Contains(rows[1].Cells, cell) {
 			t.Errorf("%s has the rows %v", name, rows)
 		}
 		review := e.do("Review", "form/spreadsheet", "change=parameters", "spreadsheet@"+name+"="+content)

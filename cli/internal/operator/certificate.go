@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"fmt"
 	"path/filepath"
 	"time"
 
@@ -9,6 +8,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
 
@@ -51,7 +51,7 @@ the old one, and move the key off the machine with "lacre key backup".`,
 				if err != nil {
 					return err
 				}
-				all, text = append(all, issued), text+issued.Certificate+": certificate of "+id+"\n"
+				all, text = append(all, issued), text+escape.Sprintf("%s: certificate of %s\n", issued.Certificate, id)
 			}
 			a.Say("the CA is replaced: give its certificate in %s to other TLS clients, and run \"lacre key backup\"",
 				filepath.Join(args[0], "ca"))
@@ -121,9 +121,9 @@ Mbed TLS, which cannot verify the Ed25519 key registered on the ledger.`,
 				end = end.UTC().Truncate(time.Second)
 				v.NotAfter, ends = &end, "until "+notation.Time(end)
 			}
-			text := fmt.Sprintf("%s: certificate of %s, %s\n", issued.Certificate, args[1], ends)
+			text := escape.Sprintf("%s: certificate of %s, %s\n", issued.Certificate, args[1], ends)
 			if issued.P256Certificate != "" {
-				text += fmt.Sprintf("%s: certificate of its P-256 key, %s\n  SPKI %s\n  clients trust the CA in %s\n",
+				text += escape.Sprintf("%s: certificate of its P-256 key, %s\n  SPKI %s\n  clients trust the CA in %s\n",
 					issued.P256Certificate, ends, v.P256SPKI, issued.P256Trust)
 			}
 			if issued.Config != "" {

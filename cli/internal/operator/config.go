@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/serviceconfig"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/services/mirror"
@@ -115,10 +116,10 @@ func runValidate(a *base.App, service, file string, withFiles bool) error {
 		if p.Unchecked {
 			at += ": not checked"
 		}
-		fmt.Fprintf(&b, "%s: %s\n", at, p.Text)
+		escape.Fprintf(&b, "%s: %s\n", at, p.Text)
 	}
 	if judged.Valid {
-		fmt.Fprintf(&b, "%s: no problem found, for lacre-%s\n", file, service)
+		escape.Fprintf(&b, "%s: no problem found, for lacre-%s\n", file, service)
 	}
 	verdict := base.Exit(base.RefutedIf(!judged.Valid))
 	return cmp.Or(a.Answer(judged, b.String(), summariseConfig(judged, withFiles)), verdict)
@@ -129,7 +130,7 @@ func NewPorts() *cobra.Command {
 	var b strings.Builder
 	b.WriteString("Default ports of the examples and of \"lacre init\". Each can be changed in the configuration:\n\n")
 	for _, p := range serviceconfig.Ports {
-		fmt.Fprintf(&b, "  %-9s %d  %-14s %-24s %s\n", p.Service, p.Number, p.Key, p.Protocol, p.Reach)
+		escape.Fprintf(&b, "  %-9s %d  %-14s %-24s %s\n", p.Service, p.Number, p.Key, p.Protocol, p.Reach)
 	}
 	b.WriteString("\nEvery gRPC connection uses TLS with pinned keys, so no proxy may terminate TLS between two nodes.\n")
 	return &cobra.Command{Use: "ports", Short: "The ports of the services", Long: b.String()}

@@ -54,8 +54,8 @@ func showConfig(a *base.App, files []nodeFile) error {
 	}
 	var t table.Text
 	t.Row("file", file)
-	t.Row("check", "lacre config validate "+service+" "+shell.Quoted(file))
-	t.Row("start", "lacre-"+service+" -config "+shell.Quoted(file))
+	t.Row("check", "lacre config validate "+service+" "+shell.Path(file))
+	t.Row("start", "lacre-"+service+" -config "+shell.Path(file))
 	return a.Print(struct {
 		nodeFile
 		Service string `json:"service"`

@@ -118,7 +118,8 @@ func runDoctor(c *cobra.Command, a *base.App, e *examine) error {
 	if report.TrustFile != "" && !a.Brief() {
 		a.Say("trust bundle: %s", base.ShortPath(report.TrustFile))
 	}
-	return cmp.Or(a.Answer(report, report.Text(), summariseDoctor(report)), base.Exit(exitOfNetwork(report.Verdict)))
+	text := report.Text() // it joins the lines of each finding
+	return cmp.Or(a.Answer(report, text, summariseDoctor(report)), base.Exit(exitOfNetwork(report.Verdict)))
 }
 
 func exitOfNetwork(v doctor.Verdict) int {

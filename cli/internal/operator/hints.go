@@ -1,13 +1,13 @@
 package operator
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/screen"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 )
 
@@ -25,7 +25,7 @@ func oneLedger(c *cobra.Command, args []string) error {
 // wrapped.
 func sayFolded(a *base.App, format string, args ...any) {
 	const commandStart = `"lacre `
-	text := fmt.Sprintf(format, args...)
+	text := escape.Sprintf(format, args...)
 	if on := screen.Of(a.Err); on.Terminal && len(text) > on.Columns {
 		prose, command, found := strings.Cut(text, " "+commandStart)
 		text = on.Fold(prose)
@@ -33,5 +33,5 @@ func sayFolded(a *base.App, format string, args ...any) {
 			text += "\n  " + commandStart + command
 		}
 	}
-	a.Say("%s", text)
+	a.Say("%s", escape.Block(text))
 }

@@ -15,7 +15,9 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/network/foldersync"
 	"github.com/lacre-metrology/lacre/internal/system/userdir"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/platform/shell"
 )
 
 // initialise is the command line of `init`.
@@ -161,22 +163,23 @@ func runInitialise(ctx context.Context, a *base.App, i *initialise, dir string) 
 	}
 	if i.program == "" {
 		sayFolded(a, "the root key signs for your organisation: move it off this machine with "+
-			"\"lacre key backup %s --out MEDIUM\"", dir)
+			"\"lacre key backup %s --out MEDIUM\"", shell.Path(dir))
 	}
 	if i.program == "" && !i.encrypt {
 		sayFolded(a, "keys/%s.pem is not encrypted: anyone who reads the file can sign; "+
 			"--encrypt makes one with a passphrase",
 			m.Organisation)
 	}
-	sayFolded(a, "next: run \"lacre network sync %s --folder %s\"", dir, cmp.Or(i.folder, "SHARED"))
+	sayFolded(a, "next: run \"lacre network sync %s --folder %s\"",
+		shell.Path(dir), shell.Path(cmp.Or(i.folder, "SHARED")))
 	var b strings.Builder
-	fmt.Fprintf(&b, "organisation  %s\nroot key      %x\nmember file   %s\n", m.Organisation, m.RootKey.Raw(), path)
+	escape.Fprintf(&b, "organisation  %s\nroot key      %x\nmember file   %s\n", m.Organisation, m.RootKey.Raw(), path)
 	pins, err := founding.P256Pins(dir)
 	if err != nil {
 		return err
 	}
 	for _, n := range m.Nodes {
-		fmt.Fprintf(&b, "  %-24s %-22s SPKI  %s\n  %-47s P-256 %s\n", n.ID, n.Address, n.SPKI, "", pins[n.ID])
+		escape.Fprintf(&b, "  %-24s %-22s SPKI  %s\n  %-47s P-256 %s\n", n.ID, n.Address, n.SPKI, "", pins[n.ID])
 	}
 	return a.Print(struct {
 		*founding.Member
@@ -223,7 +226,7 @@ func (i *initialise) join(a *base.App, dir string) error {
 	book, report, err := founding.Join(dir, i.network, i.networkID, operator)
 	if err != nil {
 		if report != nil {
-			a.Say("%s", report.Text())
+			a.Say("%s", escape.Block(escape.Fields(report).Text()))
 		}
 		return err
 	}
@@ -237,7 +240,8 @@ func (i *initialise) join(a *base.App, dir string) error {
 // printJoined shows the network that dir has joined, and the nodes that were set up.
 func printJoined(a *base.App, dir string, book *founding.Book, report *founding.Report) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "network  %s\n         id %s\ntrust    digest %s\ngenesis  SHA-256 %s\n", book.Name, book.NetworkID,
+	escape.Fprintf(&b, "network  %s\n         id %s\ntrust    digest %s\ngenesis  SHA-256 %s\n",
+		book.Name, book.NetworkID,
 		report.TrustDigest, report.GenesisDigest)
 	type set struct {
 		ID      string `json:"id"`
@@ -249,7 +253,7 @@ func printJoined(a *base.App, dir string, book *founding.Book, report *founding.
 		path := founding.ConfigPath(dir, n.ID)
 		if _, err := os.Stat(path); err == nil {
 			here = append(here, set{n.ID, founding.Program(n.Role), path})
-			fmt.Fprintf(&b, "  %s -config %s\n", founding.Program(n.Role), path)
+			escape.Fprintf(&b, "  %s -config %s\n", founding.Program(n.Role), shell.Path(path))
 		}
 	}
 	companions := founding.Companions(dir)

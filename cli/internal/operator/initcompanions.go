@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/timestamp"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/settings/tsaconfig"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/serviceconfig"
 	"github.com/lacre-metrology/lacre/platform/shell"
@@ -105,7 +106,7 @@ func runAddCompanions(a *base.App, i *initialise, dir string) error {
 		report, err := founding.CopyNetwork(dir, i.network, i.networkID)
 		if err != nil {
 			if report != nil {
-				a.Say("%s", report.Text())
+				a.Say("%s", escape.Block(escape.Fields(report).Text()))
 			}
 			return err
 		}
@@ -113,7 +114,7 @@ func runAddCompanions(a *base.App, i *initialise, dir string) error {
 			sayFolded(a, "compare the trust digest with the one that the founders published: %s", report.TrustDigest)
 		}
 		sayFolded(a, "if nodes have changed since the founding, get an organisation's network.json and run "+
-			"\"lacre network learn network.json --network %s\"", shell.Quoted(dir))
+			"\"lacre network learn network.json --network %s\"", shell.Path(dir))
 	}
 	for _, existing := range i.namedCompanions(dir) {
 		if existing.Config != "" {
@@ -148,9 +149,9 @@ func listCompanions(setups []founding.CompanionSetup) string {
 	var b strings.Builder
 	for _, setup := range setups {
 		if setup.Config == "" {
-			fmt.Fprintf(&b, "  %-24s is configured when the directory gets its network\n", setup.Name)
+			escape.Fprintf(&b, "  %-24s is configured when the directory gets its network\n", setup.Name)
 		} else {
-			fmt.Fprintf(&b, "  %s\n", setup.Command)
+			escape.Fprintf(&b, "  %s\n", setup.Command)
 		}
 	}
 	return b.String()
@@ -166,7 +167,7 @@ func adviseOnCompanions(a *base.App, setups []founding.CompanionSetup) {
 		if setup.ObserverKey != "" {
 			sayFolded(a, "unless measurements are public, the mirror must become an observer: run "+
 				"\"lacre key show %s --public-out mirror.pub\", and have the network or a change drafted with "+
-				"\"--observer NAME=mirror.pub\"; never send the private key", shell.Quoted(setup.ObserverKey))
+				"\"--observer NAME=mirror.pub\"; never send the private key", shell.Path(setup.ObserverKey))
 		}
 		if setup.Unit != "" && len(setup.Missing) == 0 {
 			units = append(units, setup.Unit)

@@ -2,7 +2,6 @@ package operator
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/system/userdir"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/keysafe"
 )
 
@@ -49,12 +49,12 @@ directly: --key /media/a/keys/institute.pem.`,
 			}
 			var b strings.Builder
 			for _, k := range list {
-				fmt.Fprintf(&b, "%s\n", k.Key)
+				escape.Fprintf(&b, "%s\n", k.Key)
 				for _, path := range k.Copies {
-					fmt.Fprintf(&b, "  %s  encrypted and verified\n", path)
+					escape.Fprintf(&b, "  %s  encrypted and verified\n", path)
 				}
 				if k.Removed {
-					fmt.Fprintf(&b, "  removed from %s\n", args[0])
+					escape.Fprintf(&b, "  removed from %s\n", args[0])
 				}
 				if k.Plain {
 					a.Say("%s was not encrypted in %s: a deleted file may be recoverable, so replace the key before you dispose of "+

@@ -9,6 +9,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/network/foldersync"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
+	"github.com/lacre-metrology/lacre/platform/shell"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 
@@ -84,9 +86,9 @@ unregistered nodes. The command never overwrites a file.`,
 			case err != nil:
 				return err
 			}
-			a.Say("start it: lacre-ledger -config %s", args[0])
+			a.Say("start it: lacre-ledger -config %s", shell.Path(args[0]))
 			return a.Print(ledgerJoined{NodeID: c.NodeID, NetworkID: want.String(), DataDir: c.DataDir, Peers: len(c.Peers)},
-				fmt.Sprintf("replica %s of network %s was created in %s\n", c.NodeID, want, c.DataDir))
+				escape.Sprintf("replica %s of network %s was created in %s\n", c.NodeID, want, c.DataDir))
 		},
 	})
 	base.DigestVar(c.Flags(), &networkID, "network-id", expectedNetworkUsage)

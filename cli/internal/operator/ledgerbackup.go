@@ -20,10 +20,12 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/connect/calltimeout"
 	"github.com/lacre-metrology/lacre/internal/system/sockets"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/serviceconfig"
 	"github.com/lacre-metrology/lacre/platform/cause"
 	"github.com/lacre-metrology/lacre/platform/config"
+	"github.com/lacre-metrology/lacre/platform/shell"
 	"github.com/lacre-metrology/lacre/services/ledger/backup"
 )
 
@@ -109,12 +111,13 @@ func runBackup(ctx context.Context, a *base.App, p *base.Patience, from, to, col
 	if err := errors.Join(err, stream.Close()); err != nil {
 		return err
 	}
-	text := fmt.Sprintf("blocks      0 to %d, certified up to %d\nrecords     %d\nnetwork     %s\ncopied      %.1f MB\nin          %s\n",
+	text := escape.Sprintf("blocks      0 to %d, certified up to %d\nrecords     %d\n"+
+		"network     %s\ncopied      %.1f MB\nin          %s\n",
 		b.Height, b.CertifiedHeight, b.Records, b.NetworkID, float64(copied.Load())/1e6, to)
 	if cold == "" && (b.Cold > b.Dropped || b.ColdRecords > 0) {
 		a.Say("the backup depends on the replica's cold storage; to include that, run the command again with --cold")
 	}
-	a.Say("to check every byte of it, run \"lacre ledger verify %s\"", to)
+	a.Say("to check every byte of it, run \"lacre ledger verify %s\"", shell.Path(to))
 	result := backedUp{Manifest: b, Dir: to, Bytes: copied.Load()}
 	folder := filepath.Join(to, feeder.TimestampsDir)
 	source, err := findStamps(ctx, stamps, from, b.NetworkID)

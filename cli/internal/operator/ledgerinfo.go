@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
@@ -37,11 +38,11 @@ first; for a running replica, see the metric lacre_ledger_disk_bytes.`,
 			fmt.Fprintf(&b, "record bytes    %d\nraw vectors     %d\nindex           %d, of which %d in empty pages\n",
 				i.RecordBytes, i.RawBytes, i.IndexBytes, i.FreeBytes)
 			for _, t := range i.Tables {
-				fmt.Fprintf(&b, "  %-14s%s, %d bytes in pages of %d\n", t.Name, plural.Count(t.Keys, "key"),
+				escape.Fprintf(&b, "  %-14s%s, %d bytes in pages of %d\n", t.Name, plural.Count(t.Keys, "key"),
 					t.UsedBytes, t.PagesBytes)
 			}
 			if p := i.Packed; p.Segments > 0 {
-				fmt.Fprintf(&b, "packed          %s with %s: record bytes %d, raw vectors %d; "+
+				escape.Fprintf(&b, "packed          %s with %s: record bytes %d, raw vectors %d; "+
 					"each takes %d bytes there without its raw vector\n",
 					plural.Count(p.Segments, "full segment"), plural.Count(p.Measurements, "measurement"),
 					p.RecordBytes, p.RawBytes, p.BytesPerMeasurement)
@@ -50,15 +51,16 @@ first; for a running replica, see the metric lacre_ledger_disk_bytes.`,
 				fmt.Fprintf(&b, "cold records    the oldest %d: %d bytes, stored elsewhere\n", c.Records, c.RecordBytes)
 			}
 			if c := i.Cold; c.Segments > 0 {
-				fmt.Fprintf(&b, "cold            raw vectors of %s with %s: %d bytes, stored elsewhere\n",
+				escape.Fprintf(&b, "cold            raw vectors of %s with %s: %d bytes, stored elsewhere\n",
 					plural.Count(c.Segments, "segment"), plural.Count(c.Measurements, "measurement"), c.RawBytes)
 			}
 			if e := i.Expired; e.Measurements > 0 {
-				fmt.Fprintf(&b, "expired         raw vectors of %s, %s dropped\n",
+				escape.Fprintf(&b, "expired         raw vectors of %s, %s dropped\n",
 					plural.Count(e.Measurements, "measurement"), plural.Count(e.Segments, "segment"))
 			}
 			for n, d := range i.Expired.Decisions {
-				fmt.Fprintf(&b, "decision %-7draw vectors below block %d may be dropped: record %d of block %d, signed by %s: %s\n",
+				escape.Fprintf(&b, "decision %-7draw vectors below block %d may be dropped: "+
+					"record %d of block %d, signed by %s: %s\n",
 					n+1, d.BelowHeight, d.Record, d.Height, strings.Join(d.Organisations, ", "), d.Rule)
 			}
 			fmt.Fprintf(&b, "each measurement: raw vector %d bytes, everything else %d bytes\n", i.RawPerMeasurement,

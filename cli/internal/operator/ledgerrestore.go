@@ -1,12 +1,12 @@
 package operator
 
 import (
-	"fmt"
-
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/network/foldersync"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
+	"github.com/lacre-metrology/lacre/platform/shell"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
 
@@ -37,8 +37,9 @@ which it resumes signing.`,
 			if err != nil {
 				return err
 			}
-			a.Say("when all other replicas are running, start it: lacre-ledger -config %s", to)
-			return a.Print(b, fmt.Sprintf("replica %s was restored in %s, up to block %d\n", c.NodeID, c.DataDir, b.Height))
+			a.Say("when all other replicas are running, start it: lacre-ledger -config %s", shell.Path(to))
+			return a.Print(b, escape.Sprintf("replica %s was restored in %s, up to block %d\n",
+				c.NodeID, c.DataDir, b.Height))
 		},
 	})
 	c.Flags().StringVar(&to, "config", "", "the replica's configuration `file`")

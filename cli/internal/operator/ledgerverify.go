@@ -10,6 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
@@ -67,7 +68,7 @@ func archiveText(r *datadir.ArchiveReport) string {
 	}
 	verdict := "whole"
 	if len(r.Problems) > 0 {
-		verdict = plural.Count(len(r.Problems), "problem") + "\n  " + strings.Join(r.Problems, "\n  ")
+		verdict = plural.Count(len(r.Problems), "problem") + "\n  " + string(escape.Join(r.Problems, "\n  "))
 	}
 	return strings.Join(parts, "; ") + ": " + verdict + "\n"
 }

@@ -21,6 +21,7 @@ import (
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
@@ -57,7 +58,7 @@ and records the attempt on the ledger; "lacre events" shows it.`,
 			installed, err := installAll(c.Context(), &t, tlsKey, modules)
 			var b strings.Builder
 			for _, i := range installed {
-				fmt.Fprintf(&b, "installed %s at %s\n", i.Algorithm, i.Endorser)
+				escape.Fprintf(&b, "installed %s at %s\n", i.Algorithm, i.Endorser)
 			}
 			return errors.Join(a.Print(installed, b.String()), err)
 		},

@@ -1,11 +1,10 @@
 package operator
 
 import (
-	"fmt"
-
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
 
@@ -50,7 +49,8 @@ draft and the CA certificates. None of these files is secret.`,
 				GenesisDigest string `json:"genesis_sha256"`
 				Dir           string `json:"dir"`
 			}{d.Terms.Name, d.NetworkID().String(), f.Trust.Digest().String(), f.GenesisDigest().String(), out}
-			return a.Print(v, fmt.Sprintf("network  %s\n         id %s\ntrust    digest %s\ngenesis  SHA-256 %s\n", v.Name,
+			return a.Print(v, escape.Sprintf("network  %s\n         id %s\ntrust    digest %s\ngenesis  SHA-256 %s\n",
+				v.Name,
 				v.NetworkID, v.TrustDigest, v.GenesisDigest))
 		},
 	})

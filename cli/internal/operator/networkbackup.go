@@ -21,6 +21,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/network/machinebackup"
 	"github.com/lacre-metrology/lacre/internal/settings/lastbackup"
 	"github.com/lacre-metrology/lacre/internal/system/safepath"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/change"
@@ -272,7 +273,7 @@ func concludeBackup(a *base.App, r *machinebackup.Report, failure int) error {
 
 func backupText(r *machinebackup.Report) string {
 	var b strings.Builder
-	row := func(label string, value any) { fmt.Fprintf(&b, "%-13s %v\n", label, value) }
+	row := func(label string, value any) { escape.Fprintf(&b, "%-13s %v\n", label, value) }
 	row("backup of", r.Began.Format(time.RFC3339))
 	for _, dir := range r.Ledgers {
 		row("ledger", base.ShortPath(dir))

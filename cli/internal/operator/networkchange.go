@@ -17,11 +17,13 @@ import (
 	"github.com/lacre-metrology/lacre/internal/network/foldersync"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/review/configdiff"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
+	"github.com/lacre-metrology/lacre/platform/shell"
 )
 
 func newNetworkChange(a *base.App) *cobra.Command {
@@ -166,7 +168,8 @@ func runChangeDraft(ctx context.Context, a *base.App, d *changeDraft) error {
 			return err
 		}
 		a.Say("the others sign it: \"lacre statement sign %s --key KEY.pem --network DIR --out SIGNED\", the last "+
-			"one with --submit instead of --out", d.out)
+			"one with --submit instead of --out",
+			shell.Path(d.out))
 		return printChange(ctx, a, e, basis)
 	}
 	if d.folder != "" {
@@ -181,7 +184,8 @@ func runChangeDraft(ctx context.Context, a *base.App, d *changeDraft) error {
 	if d.folder != "" {
 		foldersync.AnnounceFingerprint(a, e.Digest())
 	} else {
-		a.Say("each key holder signs it: \"lacre statement sign %s --key KEY.pem --network DIR --out SIGNED\"", d.out)
+		a.Say("each key holder signs it: \"lacre statement sign %s --key KEY.pem --network DIR --out SIGNED\"",
+			shell.Path(d.out))
 	}
 	return printChange(ctx, a, e, basis)
 }
@@ -270,16 +274,16 @@ func showChange(ctx context.Context, a *base.App, e *envelope.Envelope, known *s
 			warnOfGapLimit(a, limit)
 		}
 		v.Difference = change.Difference(before, m)
-		fmt.Fprintf(&b, "configuration %d of network %s, after %d in force\n  %s\n", m.GetHeader().GetSequence(),
+		escape.Fprintf(&b, "configuration %d of network %s, after %d in force\n  %s\n", m.GetHeader().GetSequence(),
 			m.GetName(),
-			before.GetHeader().GetSequence(), strings.Join(v.Difference, "\n  "))
+			before.GetHeader().GetSequence(), escape.Join(v.Difference, "\n  "))
 		fate, err := known.Nodes(m)
 		if err != nil {
 			return err
 		}
 		for _, line := range fate {
 			v.Nodes = append(v.Nodes, line)
-			fmt.Fprintf(&b, "  %s\n", line)
+			escape.Fprintf(&b, "  %s\n", line)
 		}
 	} else {
 		b.WriteString(text)
@@ -292,7 +296,7 @@ func showChange(ctx context.Context, a *base.App, e *envelope.Envelope, known *s
 		b.WriteString("signatures\n")
 		for _, p := range parties {
 			v.Parties = append(v.Parties, shownParty{p.Who, p.Signed, p.Missing})
-			fmt.Fprintf(&b, "  %-44s %d signed, %d missing\n", p.Who, p.Signed, p.Missing)
+			escape.Fprintf(&b, "  %-44s %d signed, %d missing\n", p.Who, p.Signed, p.Missing)
 		}
 	}
 	return a.Print(v, v.Summary+"\n"+b.String()+footer)

@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/platform/shell"
 )
 
 // networkDraft is the command line of `network draft`.
@@ -151,7 +152,8 @@ func runNetworkDraft(a *base.App, d *networkDraft, members []string) error {
 	if err := a.CreateFile(d.out, draft.Bytes()); err != nil {
 		return err
 	}
-	a.Say("next, every organisation signs it: \"lacre network sign %s --key ROOT.pem --member ORGANISATION.member --out ORGANISATION.sig\"", d.out)
+	a.Say("next, every organisation signs it: \"lacre network sign %s --key ROOT.pem "+
+		"--member ORGANISATION.member --out ORGANISATION.sig\"", shell.Path(d.out))
 	return printDraft(a, draft)
 }
 

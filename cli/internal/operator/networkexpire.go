@@ -2,7 +2,6 @@ package operator
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"time"
 
@@ -15,7 +14,9 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/signers"
+	"github.com/lacre-metrology/lacre/platform/shell"
 )
 
 func newNetworkExpire(a *base.App) *cobra.Command {
@@ -103,8 +104,9 @@ func runExpireDraft(ctx context.Context, a *base.App, d *expireDraft) error {
 	if err != nil {
 		return err
 	}
-	a.Say("it covers the raw vectors of all blocks up to %d, of %s; each key holder signs it: \"lacre statement sign %s --key KEY.pem --network DIR --out SIGNED\"",
-		last.Height, notation.Second(last.UnixNano), d.out)
+	a.Say("it covers the raw vectors of all blocks up to %d, of %s; each key holder signs it: "+
+		"\"lacre statement sign %s --key KEY.pem --network DIR --out SIGNED\"",
+		last.Height, notation.Second(last.UnixNano), shell.Path(d.out))
 	return printChange(ctx, a, e, signers.InForce(snapshot))
 }
 
@@ -152,13 +154,15 @@ func newNetworkExpireList(a *base.App) *cobra.Command {
 				b.WriteString("no retention is set: raw vectors are kept forever\n")
 			} else {
 				v.Retention = time.Duration(retention).String() // machine-readable form
-				fmt.Fprintf(&b, "raw vectors are kept for at least %s\n", notation.Duration(time.Duration(retention)))
+				escape.Fprintf(&b, "raw vectors are kept for at least %s\n",
+					notation.Duration(time.Duration(retention)))
 			}
 			for _, d := range decisions {
 				l := listedExpiry{d.GetLast().GetSequence(), d.GetBelowHeight(), d.GetRule(), d.GetOrganisations(),
 					d.GetLast().GetIndex(), d.GetHeight()}
 				v.Decisions = append(v.Decisions, l)
-				fmt.Fprintf(&b, "%d  below block %d, record %d of block %d, signed by %s: %s\n", l.Sequence, l.BelowHeight,
+				escape.Fprintf(&b, "%d  below block %d, record %d of block %d, signed by %s: %s\n",
+					l.Sequence, l.BelowHeight,
 					l.Record, l.Height, strings.Join(l.Organisations, ", "), l.Rule)
 			}
 			if len(decisions) == 0 {

@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
@@ -266,24 +267,25 @@ func printLesson(a *base.App, l *founding.Lesson) error {
 		a.Say("services reload their configuration by themselves, unless they are of release 0.4.0 or earlier")
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "network  %s, %s\n", l.Book.Name, plural.Count(len(l.Book.Nodes), "node"))
+	escape.Fprintf(&b, "network  %s, %s\n", l.Book.Name, plural.Count(len(l.Book.Nodes), "node"))
 	for _, id := range l.Gone {
-		fmt.Fprintf(&b, "  %-24s is gone\n", id)
+		escape.Fprintf(&b, "  %-24s is gone\n", id)
 	}
 	for _, n := range l.Changed {
 		next := "reload"
 		if n.Restart {
 			next = "restart"
 		}
-		fmt.Fprintf(&b, "  %-24s %s: %s %s\n", n.ID, n.Config, next, n.Program)
+		escape.Fprintf(&b, "  %-24s %s: %s %s\n", n.ID, n.Config, next, n.Program)
 	}
 	for _, n := range l.Disputed {
 		here, _ := l.Book.Node(n.ID) // the node is always in the book
-		fmt.Fprintf(&b, "  %-24s stays at %s; if the file is right, give --address %s=%s\n", n.ID, here.Address, n.ID, n.Address)
+		escape.Fprintf(&b, "  %-24s stays at %s; if the file is right, give --address %s=%s\n",
+			n.ID, here.Address, n.ID, n.Address)
 	}
 	for _, r := range l.Unplaced {
-		fmt.Fprintf(&b, "  %-24s address unknown: ask %s for its member file, or get a current network.json, and pass it "+
-			"to this command\n", r.ID, r.Organisation)
+		escape.Fprintf(&b, "  %-24s address unknown: ask %s for its member file, or get a current "+
+			"network.json, and pass it to this command\n", r.ID, r.Organisation)
 	}
 	return a.Print(struct {
 		*founding.Book

@@ -12,6 +12,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/review/configdiff"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/health"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -26,7 +27,7 @@ func warnOfLoss(a *base.App, causes []health.Cause, err error) {
 		a.Say("not checked whether the network can measure after this change: %v", err)
 	}
 	for _, c := range causes {
-		a.Say("warning: %s", c.Warning())
+		a.Say("warning: %s", escape.Block(c.Warning()))
 	}
 }
 

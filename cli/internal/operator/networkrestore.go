@@ -63,7 +63,7 @@ const allLostAdvice = "start the replica only while the other replicas run with 
 
 // syncAdvice returns the remedy for a directory that lacks the address of a node.
 func syncAdvice(dir string) string {
-	return `run "lacre network sync ` + shell.Quoted(dir) +
+	return `run "lacre network sync ` + shell.Path(dir) +
 		` --folder FOLDER" with the folder that the organisations share`
 }
 
@@ -85,7 +85,7 @@ func runNetworkRestore(ctx context.Context, a *base.App, learner *learnCommand, 
 	if askErr != nil {
 		warnNotCompared(a, report, askErr, "check that the other replicas run; if they have moved, get a current "+
 			`network.json from another member, run "lacre network learn network.json --network `+
-			shell.Quoted(learner.from.Dir)+`", and repeat this command`)
+			shell.Path(learner.from.Dir)+`", and repeat this command`)
 	} else if lesson, err := learner.learn(ctx, a, nil); err != nil {
 		report.Problems = append(report.Problems, "the directory was not updated: "+err.Error())
 	} else {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
 
@@ -35,7 +36,8 @@ the SHA-256 of the genesis.`,
 				return err
 			}
 			r := founding.Verify(files, networkID)
-			return cmp.Or(a.Answer(r, r.Text(), summariseGenesis(r, files)), base.Exit(base.ExitOf(r.Verdict)))
+			text := escape.Fields(r).Text()
+			return cmp.Or(a.Answer(r, text, summariseGenesis(r, files)), base.Exit(base.ExitOf(r.Verdict)))
 		},
 	})
 	base.DigestVar(c.Flags(), &networkID, "network-id", "the network's id, as \"lacre network sign\" printed it")

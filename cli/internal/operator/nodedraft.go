@@ -19,9 +19,11 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/identity"
+	"github.com/lacre-metrology/lacre/platform/shell"
 )
 
 // nodeDraft holds the flags shared by the commands that make a statement about a node. With a key they sign and submit
@@ -84,7 +86,7 @@ func conclude(ctx context.Context, a *base.App, d *nodeDraft, m proto.Message, n
 			return err
 		}
 		a.Say("next, sign it: \"lacre statement sign %s --key ROOT.pem\"; for a registration, add --key "+
-			"nodes/NODE/signing.pem", d.out)
+			"nodes/NODE/signing.pem", shell.Path(d.out))
 		return printChange(ctx, a, e, nil)
 	}
 	e, err := d.showAndSign(ctx, a, m, nodeKey)
@@ -97,6 +99,9 @@ func conclude(ctx context.Context, a *base.App, d *nodeDraft, m proto.Message, n
 // showAndSign prints a statement and signs it. If nodeKey is a file name, that key also signs.
 func (d *nodeDraft) showAndSign(ctx context.Context, a *base.App, m proto.Message,
 	nodeKey string) (*envelope.Envelope, error) {
+	if err := statements.AskAboutControls(a, m); err != nil {
+		return nil, err
+	}
 	_, e, err := statement.NewDraft(m)
 	if err != nil {
 		return nil, err
@@ -105,7 +110,7 @@ func (d *nodeDraft) showAndSign(ctx context.Context, a *base.App, m proto.Messag
 	if err != nil {
 		return nil, err
 	}
-	a.Say("%s\n%s", drafting.Brief(ctx, e, nil), strings.TrimRight(text, "\n"))
+	a.Say("%s\n%s", escape.Block(drafting.Brief(ctx, e, nil)), escape.Block(strings.TrimRight(text, "\n")))
 	with := d.Signing
 	if nodeKey != "" {
 		with.Keys = append(slices.Clone(with.Keys), nodeKey)
@@ -125,7 +130,7 @@ func nodeRegistration(ctx context.Context, a *base.App, d *nodeDraft, path strin
 	}
 	if at.Sequence > 1 && spki == nil {
 		return fmt.Errorf("%w: to register node %s again, with its TLS key or a new one, run \"lacre node renew-tls %s %s --tls-key FILE\"",
-			errRegistered, n.ID, path, n.ID)
+			errRegistered, n.ID, shell.Path(path), n.ID)
 	}
 	registration, err := m.Registration(n)
 	if err != nil {
@@ -228,7 +233,8 @@ revoked.`,
 			}
 			if !inQuorum && d.networkID == "" && cosigns(c.Context(), &d.Target, args[0]) {
 				why := fmt.Sprintf("replica %s still belongs to the quorum, which would be one short: first remove it with "+
-					"\"lacre network change draft --remove-replica %[1]s\", unless its key was copied", args[0])
+					"\"lacre network change draft --remove-replica %[1]s\", unless its key was copied",
+					shell.Quoted(args[0]))
 				if d.signs() {
 					return base.Usage("%s; then give --in-quorum", why)
 				}

@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/network/foldersync"
 	"github.com/lacre-metrology/lacre/internal/node/election"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -147,7 +148,7 @@ func signAndSubmit(ctx context.Context, a *base.App, t *base.Target, m proto.Mes
 		}
 	}
 	if err == nil {
-		a.Say("%s%sit is record %d", drafting.Brief(ctx, e, nil), text, s.Index)
+		a.Say("%s%sit is record %d", escape.Block(drafting.Brief(ctx, e, nil)), escape.Block(text), s.Index)
 	}
 	return err
 }

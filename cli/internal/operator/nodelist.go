@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/reading/blocks"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/view"
 )
 
@@ -45,7 +46,7 @@ under replaced keys.`,
 			if a.Brief() {
 				err = printNodeTable(a, list, &tr)
 			} else {
-				err = a.Print(list, base.Plain(list.String()))
+				err = a.Print(list, escape.Fields(list).String())
 			}
 			if err == nil && replaced {
 				a.Say("%s", blocks.Unconfirmed)

@@ -14,10 +14,12 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/network/foldersync"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/keysafe"
 	"github.com/lacre-metrology/lacre/operate/signers"
+	"github.com/lacre-metrology/lacre/platform/shell"
 )
 
 // nodeNew is the command line of `node new`.
@@ -138,7 +140,7 @@ func runNodeNew(ctx context.Context, a *base.App, order *nodeNew, dir string) er
 			if err != nil {
 				return err
 			}
-			if err := a.Print(node, node.text()); err != nil {
+			if err := a.Print(node, escape.Fields(node).text()); err != nil {
 				return err
 			}
 			added, replaces = append(added, m), nil // the first node removes them from network.json
@@ -180,11 +182,11 @@ func (order *nodeNew) runWithFolder(ctx context.Context, a *base.App, dir string
 			if a.JSON {
 				return nil // the node's object also has what is awaited, which is not known yet
 			}
-			return a.Print(node, node.text())
+			return a.Print(node, escape.Fields(node).text())
 		},
 	})
 	if err == nil {
-		a.Say("continue with \"lacre network sync %s --folder %s\"", dir, order.folder)
+		a.Say("continue with \"lacre network sync %s --folder %s\"", shell.Path(dir), shell.Path(order.folder))
 		rememberAwaited(a, dir, order.folder, nil, run.Awaited())
 		err = reportAwaited(a, run.Awaited())
 	}
@@ -257,7 +259,7 @@ type equippedNode struct {
 
 func (e *equippedNode) text() string {
 	n := e.Nodes[0]
-	text := fmt.Sprintf("node         %s of %s at %s\nSPKI         %s\n", n.ID, e.Organisation, n.Address, n.SPKI)
+	text := escape.Sprintf("node         %s of %s at %s\nSPKI         %s\n", n.ID, e.Organisation, n.Address, n.SPKI)
 	if e.P256SPKI != "" {
 		text += "P-256 SPKI   " + e.P256SPKI + "\n"
 	}
@@ -277,12 +279,12 @@ func equip(a *base.App, order *nodeNew, dir string, m *founding.Member, path str
 	case errors.Is(err, fs.ErrNotExist) && order.network == "":
 		a.Say("%s has joined no network yet, so the node has no configuration: give --network to make one", dir)
 	case err != nil && configuration != "":
-		learn := "lacre network learn " + path
+		learn := "lacre network learn " + shell.Path(path)
 		for _, id := range replaces {
 			learn += " --without " + id
 		}
 		err = fmt.Errorf("the files of %s are written, but the other nodes do not know it: %w", n.ID, err)
-		return nil, remedy.With(err, fmt.Sprintf(`correct that, then run "%s --network %s"`, learn, dir))
+		return nil, remedy.With(err, fmt.Sprintf(`correct that, then run "%s --network %s"`, learn, shell.Path(dir)))
 	case err != nil:
 		return nil, fmt.Errorf("the keys and the member file %s are written, but not the configuration: %w", path, err)
 	}
@@ -292,7 +294,7 @@ func equip(a *base.App, order *nodeNew, dir string, m *founding.Member, path str
 	}
 	if pin == "" {
 		a.Say("the node has no P-256 key, which BoringSSL and Mbed TLS need, because the organisation's CA has "+
-			"none: \"lacre certificate issue %s %s --p256\" makes both", dir, n.ID)
+			"none: \"lacre certificate issue %s %s --p256\" makes both", shell.Path(dir), n.ID)
 	}
 	return &equippedNode{Member: m, P256SPKI: pin, MemberFile: path, Config: configuration}, nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/node/election"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/netdir"
@@ -113,7 +114,7 @@ func (r *renewCommand) renew(ctx context.Context, a *base.App, id string) error 
 	return a.Print(struct {
 		Node string `json:"node"`
 		SPKI string `json:"spki"`
-	}{id, key}, fmt.Sprintf("%s is ready with its new TLS key %s\n", id, identity.Short(spki)))
+	}{id, key}, escape.Sprintf("%s is ready with its new TLS key %s\n", id, identity.Short(spki)))
 }
 
 // installLeftover brings back a node whose renewal by an earlier release was interrupted after the registration.

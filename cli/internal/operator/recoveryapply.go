@@ -8,6 +8,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/network/foldersync"
 	"github.com/lacre-metrology/lacre/internal/settings/lastbackup"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/signedfile"
 )
 
@@ -46,7 +47,9 @@ replica with the new keys. Once started, it fetches the ledger from the others.`
 				return a.Print(struct {
 					NodeID string `json:"node_id"`
 					Anew   bool   `json:"anew"`
-				}{c.NodeID, true}, fmt.Sprintf("replica %s was created again in %s; its old data is kept with the suffix .before-recovery\n", c.NodeID, c.DataDir))
+				}{c.NodeID, true}, escape.Sprintf(
+					"replica %s was created again in %s; its old data is kept with the suffix .before-recovery\n",
+					c.NodeID, c.DataDir))
 			}
 			did := "continued"
 			if r.Done {
@@ -56,7 +59,8 @@ replica with the new keys. Once started, it fetches the ledger from the others.`
 				NodeID string `json:"node_id"`
 				Height uint64 `json:"height"`
 				Done   bool   `json:"done_before"`
-			}{c.NodeID, r.Height, r.Done}, fmt.Sprintf("replica %s %s: block %d is the recovery\n", c.NodeID, did, r.Height))
+			}{c.NodeID, r.Height, r.Done}, escape.Sprintf("replica %s %s: block %d is the recovery\n",
+				c.NodeID, did, r.Height))
 		},
 	})
 	c.Flags().BoolVar(&rejoin, "rejoin", false,

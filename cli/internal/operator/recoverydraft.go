@@ -3,7 +3,6 @@ package operator
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/network/foldersync"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/review/fingerprint"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/recovery"
@@ -109,7 +109,7 @@ func runRecoveryDraft(ctx context.Context, a *base.App, d *recoveryDraft, files 
 		Quorum    uint32     `json:"quorum"`
 	}{e.Digest().String(), shownPoint{r.Continues.Height, r.Continues.Header.String()}, append([]string{}, r.Lost...),
 		len(m.Replicas), m.Quorum},
-		fmt.Sprintf("%s\n%sdigest  %s\n", summary, r, e.Digest()))
+		escape.Sprintf("%s\n%sdigest  %s\n", escape.Block(summary), escape.Block(r.String()), e.Digest()))
 }
 
 // writeRecovery writes the draft, signed if the command line gives keys.

@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/network/foldersync"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 )
 
 func newRecoveryLock(a *base.App) *cobra.Command {
@@ -77,16 +78,16 @@ func shownLock(l *recordv1.RecoveryLock) any {
 
 func lockText(l *recordv1.RecoveryLock) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "replica    %s\n", l.GetNodeId())
+	escape.Fprintf(&b, "replica    %s\n", l.GetNodeId())
 	for _, p := range []struct {
 		name  string
 		point *recordv1.RecoveryPoint
 	}{{"cosigned", l.GetLocked()}, {"certified", l.GetCertified()}, {"holds", l.GetHead()}} {
 		if p.point == nil {
-			fmt.Fprintf(&b, "%-10s nothing\n", p.name)
+			escape.Fprintf(&b, "%-10s nothing\n", p.name)
 			continue
 		}
-		fmt.Fprintf(&b, "%-10s block %d, header %x\n", p.name, p.point.GetHeight(), p.point.GetHeader())
+		escape.Fprintf(&b, "%-10s block %d, header %x\n", p.name, p.point.GetHeight(), p.point.GetHeader())
 	}
 	return b.String()
 }

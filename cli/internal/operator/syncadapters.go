@@ -23,6 +23,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/review/dropfolder"
 	"github.com/lacre-metrology/lacre/internal/settings/lastsync"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/netdir"
@@ -197,7 +198,7 @@ func (d printedDisplay) ChangeWithEffects(ctx context.Context, change *envelope.
 }
 
 func (d printedDisplay) NodeStatement(ctx context.Context, draft *envelope.Envelope) {
-	d.app.Say("%s", strings.TrimSpace(drafting.Brief(ctx, draft, nil)))
+	d.app.Say("%s", escape.Block(strings.TrimSpace(drafting.Brief(ctx, draft, nil))))
 }
 
 func (d printedDisplay) Losses(ctx context.Context, inForce *state.Config, next *recordv1.NetworkConfig) {

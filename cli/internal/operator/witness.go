@@ -3,7 +3,6 @@ package operator
 import (
 	"crypto"
 	"crypto/ed25519"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/witness"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
@@ -100,7 +100,7 @@ witnesses.`,
 				return a.Print(struct {
 					Origin string `json:"origin"`
 					VKey   string `json:"vkey"`
-				}{bundle.Origin(), vkey.String()}, fmt.Sprintf("log %s\n", vkey))
+				}{bundle.Origin(), vkey.String()}, escape.Sprintf("log %s\n", vkey))
 			})
 		},
 	})
@@ -127,9 +127,9 @@ func newWitnessList(a *base.App) *cobra.Command {
 			var b strings.Builder
 			for _, w := range p.Witnesses {
 				names = append(names, w.Name)
-				fmt.Fprintf(&b, "witness  %s\n", w.Name)
+				escape.Fprintf(&b, "witness  %s\n", w.Name)
 			}
-			fmt.Fprintf(&b, "quorum   %s\n", p.Quorum)
+			escape.Fprintf(&b, "quorum   %s\n", p.Quorum)
 			return a.Print(map[string]any{"witnesses": names, "quorum": p.Quorum}, b.String())
 		},
 	})

@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/settings/tsaconfig"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/platform/lifecycle"
 )
 
@@ -199,7 +200,7 @@ func feedOnce(ctx context.Context, a *base.App, f *feeder.Feeder) error {
 	if round == nil {
 		return err
 	}
-	printErr := a.Print(round, round.String()) // a round that partly failed is printed too
+	printErr := a.Print(round, escape.Fields(round).String()) // a round that partly failed is printed too
 	if err != nil || printErr != nil {
 		return errors.Join(err, printErr)
 	}

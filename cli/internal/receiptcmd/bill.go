@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/view"
 )
 
@@ -120,7 +121,7 @@ func (r *receiptRun) printBill(a *base.App, file string, bill *billfile.Verified
 		a.NameTrust(&summary, &r.trust)
 		return a.PrintSummary(summary)
 	}
-	if err := a.Print(newBillOutput(file, bill), fitReport(a, bill.String())); err != nil {
+	if err := a.Print(newBillOutput(file, bill), fitReport(a, escape.Fields(bill).String())); err != nil {
 		return err
 	}
 	a.SayTrust(&r.trust)

@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 	"github.com/lacre-metrology/lacre/platform/userfile"
@@ -200,7 +201,7 @@ func runVerify(ctx context.Context, a *base.App, name string, r *receiptRun, ste
 	if !steps {
 		x.Steps = []receipt.Step{}
 	}
-	report := x.checked.Lead(r.zone.Display()) + "\n" + x.text(screen.Of(a.Out))
+	report := x.checked.Lead(r.zone.Display()) + "\n" + escape.Fields(&x.verdict).text(screen.Of(a.Out))
 	if err := a.Print(x.verdict, fitReport(a, report)); err != nil {
 		return err
 	}
@@ -408,7 +409,7 @@ func (v *verdict) text(on screen.Screen) string {
 	switch {
 	case v.Development == "":
 	case on.Terminal:
-		fmt.Fprintf(&b, "Warning: %s\n", v.Development)
+		escape.Fprintf(&b, "Warning: %s\n", v.Development)
 	default: // scripts read it among the objections
 		against = append([]string{v.Development}, against...)
 	}
@@ -421,7 +422,7 @@ func (v *verdict) text(on screen.Screen) string {
 		return b.String()
 	}
 	if v.Verdict != receipt.Verified {
-		fmt.Fprintf(&b, "\nNot verified: the %s claims the following:\n", v.Kind)
+		escape.Fprintf(&b, "\nNot verified: the %s claims the following:\n", v.Kind)
 		s := *v.Summary
 		s.Proves = nil
 		b.WriteString(s.String())

@@ -2,12 +2,12 @@ package statements
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/operate/batch"
 )
@@ -57,9 +57,9 @@ func runPending(ctx context.Context, a *base.App, j *Judging, paths []string) er
 	}
 	var text strings.Builder
 	for _, p := range list {
-		text.WriteString(p.Text() + "\n")
+		text.WriteString(escape.Fields(p).Text() + "\n")
 	}
-	fmt.Fprintf(&text, "%s listed; %s no statement\n", plural.Count(len(list), "statement"),
+	escape.Fprintf(&text, "%s listed; %s no statement\n", plural.Count(len(list), "statement"),
 		plural.Phrase(folder.Others, "other file contains", "other files contain"))
 	if !j.online && len(list) > 0 {
 		text.WriteString("not compared with the ledger, which may already have some of these statements; use --online to " +

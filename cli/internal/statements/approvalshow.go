@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/notified/enrolling"
 	"github.com/lacre-metrology/lacre/internal/review/fingerprint"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
@@ -140,7 +141,8 @@ func (v shownStatement) String() string {
 			signed = "signed by key " + namedKeys(v.SignedBy)[0]
 		}
 	}
-	return fmt.Sprintf("%s\nfingerprint %s\n%s\ndigest    %s\n", v.Text, v.Fingerprint, signed, v.Digest)
+	return escape.Sprintf("%s\nfingerprint %s\n%s\ndigest    %s\n",
+		escape.Block(v.Text), v.Fingerprint, signed, v.Digest)
 }
 
 // showMany prints a batch.
@@ -171,13 +173,14 @@ func showMany(a *base.App, b batch.Batch, summary *drafting.Summary, schemas sta
 		}
 		v.Statements = append(v.Statements, shown)
 		if full {
-			fmt.Fprintf(&text, "%d of %d: %s\n", i+1, len(b), shown)
+			escape.Fprintf(&text, "%d of %d: %s\n", i+1, len(b), escape.Block(shown.String()))
 		}
 	}
 	if alone {
 		return a.Print(v, v.Digest+"\n")
 	}
-	return a.Print(v, fmt.Sprintf("%s\n%s%s\nfingerprint %s\ndigest of all %d statements  %s\n", summary, &text, list,
+	review := escape.Block(summary.String() + "\n" + text.String() + list)
+	return a.Print(v, escape.Sprintf("%s\nfingerprint %s\ndigest of all %d statements  %s\n", review,
 		v.Fingerprint, len(b), v.Digest))
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/settings/lastbackup"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/platform/shell"
@@ -68,10 +69,10 @@ func explainUnsigned(err error, file string) error {
 		return remedy.With(err, "give the file that \"lacre statement sign\" wrote")
 	case len(unsigned) < len(b):
 		return remedy.With(fmt.Errorf("%s lacks the signatures of %d of its %d statements", file, len(unsigned), len(b)),
-			`"lacre statement pending `+shell.Quoted(file)+`" shows who must still sign`)
+			`"lacre statement pending `+shell.Path(file)+`" shows who must still sign`)
 	}
 	return remedy.With(fmt.Errorf("%s is not a signed statement but an unsigned draft", file),
-		`sign it with "lacre statement sign `+shell.Quoted(file)+` --key KEY"`)
+		`sign it with "lacre statement sign `+shell.Path(file)+` --key KEY"`)
 }
 
 // withRedraft adds the remedy to a refusal of the statements in a file, if they were overtaken.
@@ -79,7 +80,8 @@ func withRedraft(err error, b batch.Batch, file string) error {
 	if !drafting.Overtaken(err) || b.IsSequence() { // a sequence cannot be redrafted
 		return err
 	}
-	return remedy.With(err, `"lacre statement redraft `+file+`" drafts the change again, for the ledger as it is now`)
+	return remedy.With(err,
+		`"lacre statement redraft `+shell.Path(file)+`" drafts the change again, for the ledger as it is now`)
 }
 
 // SubmitSigned submits one statement, and prints its position on the ledger.
@@ -97,14 +99,15 @@ func submit(ctx context.Context, a *base.App, desk *drafting.Desk, b batch.Batch
 		if err != nil {
 			return err
 		}
-		return a.Print(s, fmt.Sprintf("the ledger would accept statement %s (checked at block %d); nothing was "+
+		return a.Print(s, escape.Sprintf("the ledger would accept statement %s (checked at block %d); nothing was "+
 			"submitted\n", s.Statement, s.CertifiedHeight))
 	}
 	s, err := desk.Submit(ctx, b[0])
 	if err != nil {
 		return err
 	}
-	text := fmt.Sprintf("statement %s is record %d, certified at height %d\n", s.Statement, s.Index, s.CertifiedHeight)
+	text := escape.Sprintf("statement %s is record %d, certified at height %d\n",
+		s.Statement, s.Index, s.CertifiedHeight)
 	if err := a.PrintFolded(s, text); err != nil {
 		return err
 	}
@@ -128,7 +131,8 @@ func submitMany(ctx context.Context, a *base.App, desk *drafting.Desk, b batch.B
 	}
 	var text strings.Builder
 	for _, p := range placed {
-		fmt.Fprintf(&text, "%4d  %s is record %d, certified at height %d\n", p.Number, p.Subject, p.Index, p.CertifiedHeight)
+		escape.Fprintf(&text, "%4d  %s is record %d, certified at height %d\n",
+			p.Number, p.Subject, p.Index, p.CertifiedHeight)
 	}
 	fmt.Fprintf(&text, "all %d statements are on the ledger\n", len(placed))
 	return a.Print(placed, text.String())

@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
@@ -122,7 +123,7 @@ func runApprovalVerify(ctx context.Context, a *base.App, v *approvalVerify, file
 	r.Conclude()
 	summary := summariseVerification(r, terms, report)
 	addStatus(&summary, basis, e.Digest(), terms)
-	if err := a.Answer(r, r.String(), summary); err != nil {
+	if err := a.Answer(r, escape.Fields(r).String(), summary); err != nil {
 		return err
 	}
 	return base.Concluded(ctx, r.Verdict)

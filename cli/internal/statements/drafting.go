@@ -16,11 +16,19 @@ import (
 
 // CreateDraft writes an unsigned statement to a new file.
 func CreateDraft(a *base.App, path string, m proto.Message) (*envelope.Envelope, error) {
+	if err := AskAboutControls(a, m); err != nil {
+		return nil, err
+	}
 	file, e, err := statement.NewDraft(m)
 	if err != nil {
 		return nil, err
 	}
 	return e, a.CreateFile(path, file)
+}
+
+// AskAboutControls asks about the control characters in a statement that is drafted without a desk.
+func AskAboutControls(a *base.App, m proto.Message) error {
+	return drafting.AskAboutControls(terminal{app: a}, m)
 }
 
 // Write writes a draft to path, or to stdout, and prints the digest that the signers compare.

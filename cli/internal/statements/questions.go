@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/screen"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
@@ -56,8 +57,10 @@ type terminal struct {
 	answers Answered
 }
 
-func (t terminal) Show(text string) { t.app.Say("%s", foldSummary(screen.Of(t.app.Err), text)) }
-func (t terminal) Note(text string) { t.app.Say("%s", text) }
+func (t terminal) Show(text string) {
+	t.app.Say("%s", escape.Block(foldSummary(screen.Of(t.app.Err), text)))
+}
+func (t terminal) Note(text string) { t.app.Say("%s", escape.Block(text)) }
 
 // Unattended reports whether a script runs the command.
 func (t terminal) Unattended() bool { return !t.app.OnTerminal() }
@@ -91,7 +94,7 @@ func (t terminal) Ask(questions []statement.Question) error {
 			}
 			continue
 		}
-		open = append(open, question.String())
+		open = append(open, escape.Line(question.String()))
 		if flag := "--" + string(question.Answer); !slices.Contains(flags, flag) {
 			flags = append(flags, flag)
 		}

@@ -3,13 +3,13 @@ package statements
 import (
 	"cmp"
 	"path/filepath"
-	"strings"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/office"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/notified/enrolling"
 	"github.com/lacre-metrology/lacre/internal/review/attestation"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 )
 
@@ -49,7 +49,7 @@ func showReports(a *base.App, file drafting.File, examiner attestation.Examiner)
 		if r.Warning != "" {
 			r.Findings = append(r.Findings, "warning: "+r.Warning)
 		}
-		a.Say("enrolment %s of meter %s:\n  %s", r.Digest.Short(), r.Meter, strings.Join(r.Findings, "\n  "))
+		a.Say("enrolment %s of meter %s:\n  %s", r.Digest.Short(), r.Meter, escape.Join(r.Findings, "\n  "))
 	}
 	if missing := len(file.Batch) - len(enrolled); len(examiner.Makers) > 0 && missing > 0 {
 		a.Say("warning: no enrolment was found for %d of %s", missing, plural.Count(len(file.Batch), "statement"))

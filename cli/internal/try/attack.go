@@ -2,7 +2,6 @@ package try
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"strings"
 
@@ -10,6 +9,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/testbed/attack"
 )
@@ -55,7 +55,7 @@ func newAttackShow(a *base.App) *cobra.Command {
 }
 
 func scenarioText(s attack.Scenario) string {
-	return fmt.Sprintf("%s\n  attack  %s\n  answer  %s\n  record  %s\n", s.Name, s.Attacker, s.Answer, s.Record)
+	return escape.Sprintf("%s\n  attack  %s\n  answer  %s\n  record  %s\n", s.Name, s.Attacker, s.Answer, s.Record)
 }
 
 func newAttackRun(a *base.App) *cobra.Command {
@@ -115,10 +115,10 @@ func runAttacks(ctx context.Context, a *base.App, of *instrument.Instrument, sce
 		if !r.Held {
 			word, broken = "SUCCEEDED", broken+1
 		}
-		fmt.Fprintf(&b, "%-9s %s: %s\n", word, r.Name, r.Seen)
+		escape.Fprintf(&b, "%-9s %s: %s\n", word, r.Name, r.Seen)
 		a.Say("%-9s %-24s %5d ms", word, r.Name, r.Millis)
 	})
-	fmt.Fprintf(&b, "%s, %d succeeded\n", plural.Count(len(results), "attack"), broken)
+	escape.Fprintf(&b, "%s, %d succeeded\n", plural.Count(len(results), "attack"), broken)
 	if e := a.Answer(results, b.String(), summariseAttacks(results, len(scenarios), err)); e != nil {
 		return e
 	}

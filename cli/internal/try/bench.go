@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 	stick "github.com/lacre-metrology/lacre/testbed/bench"
@@ -60,7 +61,7 @@ Exit code: 0 on success; 1 if a measurement was lost, refused or wrong.`,
 			run := func(ctx context.Context, o stick.Options) (*stick.DetailedReport, error) {
 				report, err := stick.RunDetailed(ctx, o)
 				if err != nil && report != nil { // the report may explain why a node did not stop
-					err = errors.Join(err, a.Print(report, report.Text()))
+					err = errors.Join(err, a.Print(report, escape.Fields(report).Text()))
 				}
 				return report, err
 			}
@@ -111,7 +112,7 @@ func runBench[O benchOptions, R benchReport](ctx context.Context, a *base.App, o
 	if err != nil {
 		return err
 	}
-	if err := a.Print(report, report.Text()); err != nil {
+	if err := a.Print(report, escape.Fields(report).Text()); err != nil {
 		return err
 	}
 	return verdict(report)

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	stick "github.com/lacre-metrology/lacre/testbed/bench"
 )
 
@@ -45,7 +46,7 @@ invalid receipt or wrong bill.`,
 			if report == nil {
 				return err
 			}
-			return errors.Join(err, a.Print(report, report.Text()))
+			return errors.Join(err, a.Print(report, escape.Fields(report).Text()))
 		},
 	})
 	f := c.Flags()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 	stick "github.com/lacre-metrology/lacre/testbed/bench"
 )
@@ -124,7 +125,7 @@ func comparePlan(ctx context.Context, a *base.App, p *stick.Plan, o stick.Option
 	if err != nil {
 		return err
 	}
-	if err := a.Print(compared, compared.Text()); err != nil {
+	if err := a.Print(compared, escape.Fields(compared).Text()); err != nil {
 		return err
 	}
 	return failed(compared.Report.Failed(), "%d verified, %+v", compared.Report.Verified, compared.Report.Losses)

@@ -2,8 +2,6 @@ package try
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"path/filepath"
 	"strings"
 	"time"
@@ -13,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/try/internal/cluster"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
@@ -135,7 +134,7 @@ func runDev(ctx context.Context, a *base.App, d *dev, engine *notation.Engine) e
 
 // commandLine returns the command that runs the same network in the same way.
 func (d *dev) commandLine() string {
-	line := "lacre dev --network " + shell.Quoted(d.dir)
+	line := "lacre dev --network " + shell.Path(d.dir)
 	if d.ready {
 		line += " --ready --every " + d.every.String()
 	}
@@ -188,7 +187,7 @@ func printNetwork(a *base.App, n *devnet.Network, d *dev, created bool, site str
 		killing = processCommands(n) + "\n"
 	}
 	if a.JSON {
-		return json.NewEncoder(a.Out).Encode(struct {
+		return escape.NewEncoder(a.Out).Encode(struct {
 			*devnet.Network
 			P256Pins map[string]string `json:"p256_spki"`
 			Dir      string            `json:"dir"`
@@ -208,26 +207,28 @@ func printNetwork(a *base.App, n *devnet.Network, d *dev, created bool, site str
 	if created {
 		word = "founded"
 	}
-	fmt.Fprintf(&b, "network  %s %s in %s, ordered by %s\n         id %s\n\n", n.Name, word, n.Dir, n.Ordering.Title(),
+	escape.Fprintf(&b, "network  %s %s in %s, ordered by %s\n         id %s\n\n",
+		n.Name, word, n.Dir, n.Ordering.Title(),
 		n.NetworkID)
 	for _, node := range n.Nodes {
-		fmt.Fprintf(&b, "  %-20s %-12s %-22s SPKI  %s\n", node.ID, node.Organisation, node.Address, node.SPKI)
+		escape.Fprintf(&b, "  %-20s %-12s %-22s SPKI  %s\n", node.ID, node.Organisation, node.Address, node.SPKI)
 		if pin := pins[node.ID]; pin != "" { // older networks have no P-256 keys
-			fmt.Fprintf(&b, "  %-56s P-256 %s\n", "", pin)
+			escape.Fprintf(&b, "  %-56s P-256 %s\n", "", pin)
 		}
 	}
-	fmt.Fprintf(&b, "\ntrust    %s\n         digest %s\n", n.TrustPath(), bundle.Digest())
-	fmt.Fprintf(&b, "stamps   each minute, by a local authority with no legal effect; to trust it, give\n"+
-		"         --authorities %s\n", shell.Quoted(n.AuthoritiesPath()))
+	escape.Fprintf(&b, "\ntrust    %s\n         digest %s\n", n.TrustPath(), bundle.Digest())
+	escape.Fprintf(&b, "stamps   each minute, by a local authority with no legal effect; to trust it, give\n"+
+		"         --authorities %s\n", shell.Path(n.AuthoritiesPath()))
 	for _, m := range meters {
-		fmt.Fprintf(&b, "meter    %s, keys in %s\n", m.ID, m.Dir)
+		escape.Fprintf(&b, "meter    %s, keys in %s\n", m.ID, m.Dir)
 	}
-	fmt.Fprintf(&b, "web site %s is the public site: open it in a browser\n"+
+	escape.Fprintf(&b, "web site %s is the public site: open it in a browser\n"+
 		"         and enter a notice code, as printed by \"lacre receipt code\"\n", site)
-	fmt.Fprintf(&b, "office   to work as the notified body in a browser, run this in another terminal:\n"+
-		"         lacre office --network %s --key %s --key %s\n", shell.Quoted(n.Dir),
-		shell.Quoted(n.KeyPath(devnet.NotifiedBody)), shell.Quoted(n.KeyPath(devnet.Manufacturer)))
-	fmt.Fprintf(&b, "\n%s\n%s\n%sready; Ctrl-C stops the network\n", toTry(n, meters), toMirror(mirror), killing)
+	escape.Fprintf(&b, "office   to work as the notified body in a browser, run this in another terminal:\n"+
+		"         lacre office --network %s --key %s --key %s\n", shell.Path(n.Dir),
+		shell.Path(n.KeyPath(devnet.NotifiedBody)), shell.Path(n.KeyPath(devnet.Manufacturer)))
+	escape.Fprintf(&b, "\n%s\n%s\n%sready; Ctrl-C stops the network\n",
+		escape.Block(toTry(n, meters)), escape.Block(toMirror(mirror)), escape.Block(killing))
 	_, err = a.Out.Write([]byte(base.Plain(b.String())))
 	return err
 }

@@ -32,7 +32,7 @@ func serveProcesses(ctx context.Context, a *base.App, n *devnet.Network, use fun
 		},
 		Exited: func(node cluster.Node, state *os.ProcessState) {
 			a.Say("%s is down (%v); to start it: lacre dev start %[1]s --network %[3]s", node.ID, state,
-				shell.Quoted(n.Dir))
+				shell.Path(n.Dir))
 		},
 	}
 	return s.ServeFor(ctx, use)
@@ -45,7 +45,7 @@ func processCommands(n *devnet.Network) string {
 	if err != nil {
 		here = n.Dir
 	}
-	at := " --network " + shell.Quoted(below(here, n.Dir))
+	at := " --network " + shell.Path(below(here, n.Dir))
 	return "Each node is a process, and logs to " + filepath.Join(below(here, cluster.Dir(n)), "NODE.log") + ".\n" +
 		"See which replica leads, kill it or any NODE, and start what is down:\n" +
 		"  lacre status" + at + "\n" +

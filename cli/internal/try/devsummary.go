@@ -51,7 +51,7 @@ func firstCommands(n *devnet.Network, prepared, traffic bool) []string {
 	if err != nil {
 		here = n.Dir
 	}
-	at := " --network " + shell.Quoted(below(here, n.Dir))
+	at := " --network " + shell.Path(below(here, n.Dir))
 	if !prepared {
 		return append(shellSetup(here), "lacre network show"+at, "lacre node list"+at)
 	}
@@ -61,7 +61,7 @@ func firstCommands(n *devnet.Network, prepared, traffic bool) []string {
 		id = devnet.OwnMeter
 		first = "lacre meter simulate " + id + " --passes 5"
 	}
-	trust := " --trust " + shell.Quoted(below(here, n.TrustPath()))
+	trust := " --trust " + shell.Path(below(here, n.TrustPath()))
 	return append(shellSetup(here),
 		first+at,
 		"lacre receipt get "+id+" 1 --out receipt.tlog"+at,

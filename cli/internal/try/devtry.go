@@ -21,8 +21,8 @@ func toTry(n *devnet.Network, meters []devMeter) string {
 	if err != nil {
 		here = n.Dir
 	}
-	path := func(file string) string { return shell.Quoted(below(here, file)) }
-	at := " --network " + path(n.Dir)
+	quotedPath := func(file string) string { return shell.Path(below(here, file)) }
+	at := " --network " + quotedPath(n.Dir)
 	if below(here, n.Dir) == filepath.Clean(base.DefaultNetworkDir) && !hasDefaults() {
 		at = ""
 	}
@@ -32,12 +32,13 @@ func toTry(n *devnet.Network, meters []devMeter) string {
 			"lacre module test --out report.json",
 			"lacre approval draft --test-report report.json --out approval.json"+at,
 			`lacre statement sign approval.json --digest "$(lacre statement show approval.json --digest)" --key `+
-				path(n.KeyPath(devnet.NotifiedBody))+" --key "+path(n.KeyPath(devnet.Manufacturer))+" --out approval.dsse"+at,
+				quotedPath(n.KeyPath(devnet.NotifiedBody))+" --key "+quotedPath(n.KeyPath(devnet.Manufacturer))+
+				" --out approval.dsse"+at,
 			"lacre statement submit approval.dsse"+at,
 			"lacre module install speed"+at,
 			"lacre meter keygen "+devnet.OwnMeter+at,
 			"lacre meter register "+devnet.OwnMeter+" --parameter channel_delay=0 --key "+
-				path(n.KeyPath(devnet.NotifiedBody))+at)
+				quotedPath(n.KeyPath(devnet.NotifiedBody))+at)
 	}
 	lines = append(lines, "lacre meter simulate "+devnet.OwnMeter+" --passes 5"+at)
 	measured := devnet.OwnMeter
@@ -47,7 +48,7 @@ func toTry(n *devnet.Network, meters []devMeter) string {
 	lines = append(lines,
 		"lacre meter measurements "+measured+at,
 		"lacre receipt get "+measured+" 1 --out receipt.tlog"+at,
-		"lacre receipt verify receipt.tlog --trust "+path(n.TrustPath()),
+		"lacre receipt verify receipt.tlog --trust "+quotedPath(n.TrustPath()),
 		"lacre receipt code receipt.tlog", // for the web site
 		"lacre status"+at,
 		"lacre audit"+at)
@@ -73,7 +74,7 @@ func hasDefaults() bool {
 
 // shellSetup returns the commands that take another terminal to dir, and let it find this program.
 func shellSetup(dir string) []string {
-	lines := []string{"cd " + shell.Quoted(dir)}
+	lines := []string{"cd " + shell.Path(dir)}
 	if program := unlisted(); program != "" {
 		lines = append(lines, "PATH="+shell.Quoted(filepath.Dir(program))+":$PATH")
 	}
@@ -87,7 +88,7 @@ func toMirror(configuration string) string {
 		program = filepath.Join(filepath.Dir(own), program)
 	}
 	return "keep the measurements in an SQLite file (\"make build\" builds the program; see docs/operate/mirror.md):\n  " +
-		shell.Quoted(program) + " -config " + shell.Quoted(configuration) + "\n"
+		shell.Quoted(program) + " -config " + shell.Path(configuration) + "\n"
 }
 
 // below returns path relative to folder if it is inside folder, and unchanged otherwise.

@@ -41,6 +41,7 @@ type network struct {
 	running map[string]func() // stops each running node
 	words   *strings.Replacer // replaces the words in a row that stand for digests
 	ports   int               // number of ports that newAddress has returned
+	names   int               // number of names that newName has returned
 }
 
 // found creates a network, and starts it.

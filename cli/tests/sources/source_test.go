@@ -68,8 +68,12 @@ func hasFlag(c *cobra.Command, name string) bool { return c.Flags().Lookup(name)
 
 // run runs a command on a network directory. In the line, @ stands for that directory.
 func run(ctx context.Context, line, dir string) answer {
-	args := strings.Fields(strings.ReplaceAll(line, "@", dir))
-	if hasFlag(commandOf(line), "network") {
+	return runArgs(ctx, strings.Fields(strings.ReplaceAll(line, "@", dir)), dir)
+}
+
+// runArgs is like run for a command line that is already split.
+func runArgs(ctx context.Context, args []string, dir string) answer {
+	if c, _, _ := tree.Find(args); hasFlag(c, "network") {
 		args = append(args, "--network", dir)
 	}
 	var stdout, stderr strings.Builder

@@ -1,7 +1,8 @@
 // Package sources runs every command that reads the ledger against every bad source of it.
 //
 // The sources are real replicas of one network, in simulated time. The oracle is the same command's answer from a
-// sound replica. table_test.go lists the commands, and oracle_test.go judges their answers.
+// sound replica. table_test.go lists the commands, and oracle_test.go judges their answers. text_test.go runs the same
+// commands on a ledger and on files with awkward texts.
 //
 // Source: docs/reference/present.md.
 package sources

@@ -115,7 +115,7 @@ func (l KeyList) withFile(path string) KeyList {
 // User is the person who acts for the organisation. The texts may contain other people's words: a front end must
 // escape them.
 type User interface {
-	// Say presents a remark or a warning.
+	// Say presents a remark or a warning. It formats as escape.Sprintf does.
 	Say(format string, args ...any)
 	// SayError presents an error that does not end the run, with its remedies.
 	SayError(err error)

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/usererr"
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
@@ -237,7 +238,7 @@ func (r *foundingRun) installNetwork(draft *founding.Draft, signatures []foundin
 	book, report, err := founding.Join(r.dir.path, networkDir, draft.NetworkID().String(), adminPorts)
 	if err != nil {
 		if report != nil {
-			r.user.Say("%s", report.Text())
+			r.user.Say("%s", escape.Block(escape.Fields(report).Text()))
 		}
 		return err
 	}

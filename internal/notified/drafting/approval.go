@@ -191,6 +191,9 @@ func (d *Desk) finishApproval(ctx context.Context, draft *approval.Approval, t T
 	if err != nil {
 		return nil, err
 	}
+	if err := AskAboutControls(d.User, draft); err != nil {
+		return nil, err
+	}
 	d.note("module %s %s, SHA-256 %s; policy %s; statement %d", draft.ModuleName, draft.ModuleVersion, draft.Module,
 		draft.Policy, draft.Sequence)
 	basis, _, err := d.Authority.founding()

@@ -26,7 +26,7 @@ func (d *Desk) DraftCorrection(ctx context.Context, order correct.Order, right C
 	switch given := right != (Certificate{}); {
 	case order.Number == 0:
 		return nil, wrong("statement", "give --statement N, the number of the wrong statement in \"lacre meter "+
-			"history %s\"", order.Meter)
+			"history %s\"", shell.Quoted(order.Meter))
 	case order.Reason == "":
 		return nil, errNoReason
 	case given && !right.complete():

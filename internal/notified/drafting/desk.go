@@ -15,13 +15,13 @@ package drafting
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/lacre-metrology/lacre/audit/history"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
@@ -88,7 +88,7 @@ func (d *Desk) AtPresent() *Desk {
 	return &present
 }
 
-func (d *Desk) note(format string, args ...any) { d.User.Note(fmt.Sprintf(format, args...)) }
+func (d *Desk) note(format string, args ...any) { d.User.Note(escape.Sprintf(format, args...)) }
 
 func (d *Desk) warn(warnings []string) {
 	for _, text := range warnings {

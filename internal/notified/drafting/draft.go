@@ -41,6 +41,9 @@ func Plain(m proto.Message) (*Draft, error) {
 // the names of parameters, and who may sign. An offline desk adds no notes, and drafts one statement.
 func (d *Desk) Noted(ctx context.Context, known *batch.Known, messages ...proto.Message) (*Draft, error) {
 	if d.Offline != nil && len(messages) == 1 {
+		if err := AskAboutControls(d.User, messages...); err != nil {
+			return nil, err
+		}
 		return Plain(messages[0])
 	}
 	draft, _, err := d.noted(ctx, known, messages)
@@ -48,6 +51,9 @@ func (d *Desk) Noted(ctx context.Context, known *batch.Known, messages ...proto.
 }
 
 func (d *Desk) noted(ctx context.Context, known *batch.Known, messages []proto.Message) (*Draft, batch.Batch, error) {
+	if err := AskAboutControls(d.User, messages...); err != nil {
+		return nil, nil, err
+	}
 	file, b, err := batch.Draft(messages)
 	if err != nil {
 		return nil, nil, err

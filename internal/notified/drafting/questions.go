@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/review/ranges"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/nearest"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/nationaltable"
@@ -107,6 +108,20 @@ func (d *Desk) askAboutParameters(b batch.Batch, known *batch.Known) error {
 		}
 	}
 	return d.User.Ask(questions)
+}
+
+// AskAboutControls asks about each text of the statements that contains a control character. The ledger accepts such a
+// text, but it is usually pasted by mistake, and cannot be removed.
+func AskAboutControls[Statement any](user User, statements ...Statement) error {
+	var questions []statement.Question
+	for _, text := range escape.WithControls(statements) {
+		questions = append(questions, statement.Question{Answer: statement.OddNumbers, Text: fmt.Sprintf(
+			"should the text %q contain a line break or another control character?", text)})
+	}
+	if len(questions) == 0 {
+		return nil
+	}
+	return user.Ask(questions)
 }
 
 // A meterSetting holds the values that a registration or new parameters give a meter.

@@ -81,6 +81,9 @@ func (d *Desk) DraftRegistration(ctx context.Context, r Registration) (*Draft, e
 	}
 
 	if r.Immediate {
+		if err := AskAboutControls(d.User, m); err != nil {
+			return nil, err
+		}
 		err := d.oversee(ledger, batch.Batch{e}, []*batch.Note{{}})
 		return &Draft{File: file, Digest: e.Digest(), Messages: []proto.Message{m}, Schemas: schemas}, err
 	}

@@ -19,6 +19,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/review/configdiff"
 	"github.com/lacre-metrology/lacre/internal/review/fingerprint"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/batch"
@@ -358,7 +359,7 @@ func (d *Desk) NoteMissing(judge *signers.Basis, b ...*envelope.Envelope) error 
 			if p.Responsible != "" {
 				who = "notified body " + p.Responsible // Who also names the subject, which differs throughout a batch
 			}
-			standing += fmt.Sprintf("  %s: %d signed, %s\n", who, p.Signed, note)
+			standing += escape.Sprintf("  %s: %d signed, %s\n", who, p.Signed, note)
 		}
 		if count[standing]++; count[standing] == 1 {
 			standings = append(standings, standing)
@@ -368,7 +369,7 @@ func (d *Desk) NoteMissing(judge *signers.Basis, b ...*envelope.Envelope) error 
 		if len(standings) > 1 {
 			d.note("of %s:", plural.Count(count[standing], "statement"))
 		}
-		d.note("%s", strings.TrimSuffix(standing, "\n"))
+		d.User.Note(strings.TrimSuffix(standing, "\n"))
 	}
 	by := ""
 	if judge.MayBeOld() {

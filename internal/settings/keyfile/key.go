@@ -35,7 +35,7 @@ func (e *EncryptedError) Error() string {
 		command = "install -m 600 %s NEW && ssh-keygen -p -N '' -f NEW"
 	}
 	return fmt.Sprintf(`%s is encrypted, but no passphrase can be entered here; "%s" decrypts it`,
-		e.path, fmt.Sprintf(command, shell.Quoted(e.path)))
+		e.path, fmt.Sprintf(command, shell.Path(e.path)))
 }
 
 // PrivateKey returns the file's only key, of any kind. For an encrypted key the error is an *EncryptedError, whatever
@@ -60,7 +60,7 @@ func (f *File) PrivateKey() (crypto.PrivateKey, error) {
 	}
 	if err != nil && block.Headers["DEK-Info"] != "" {
 		return nil, fmt.Errorf(`%s is encrypted in OpenSSL's obsolete form; "openssl pkcs8 -topk8 -in %s -out NEW" `+
-			"converts it", f.path, shell.Quoted(f.path))
+			"converts it", f.path, shell.Path(f.path))
 	}
 	if err != nil {
 		return nil, f.unparsed(err)

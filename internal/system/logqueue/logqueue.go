@@ -17,6 +17,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 )
 
 const (
@@ -67,7 +69,9 @@ func newLog(out io.Writer) *Log {
 }
 
 // JSON returns a logger that writes a JSON object for each line.
-func (l *Log) JSON() *slog.Logger { return slog.New(slog.NewJSONHandler(l, nil)) }
+func (l *Log) JSON() *slog.Logger {
+	return slog.New(slog.NewJSONHandler(escape.JSONWriter{Out: l}, nil))
+}
 
 // Text returns a logger that writes key=value pairs.
 func (l *Log) Text() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }

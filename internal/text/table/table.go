@@ -2,40 +2,76 @@
 //
 // Source: RFC 4180, but with LF line endings.
 //
-// Invariant: no cell of a CSV file begins like a formula, unless the caller marks it as Verbatim.
+// Invariant: no cell of a CSV file contains a formula or a control character other than a tab, unless the caller marks
+// it as Verbatim.
 package table
 
 import (
-	"encoding/csv"
+	"bufio"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"text/tabwriter"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 )
 
 var oneLine = strings.NewReplacer("\r\n", " ", "\n", " ", "\r", " ")
 
-// Guard replaces line breaks with spaces, and prefixes an apostrophe if a spreadsheet would take the text for a
-// formula. Guarding a text twice changes nothing more.
-func Guard(text string) string {
+// Cell prepares text for a cell that is typed as text, as in a workbook. It replaces line breaks with spaces, and
+// escapes control characters.
+func Cell(text string) string {
 	if strings.ContainsAny(text, "\r\n") {
 		text = oneLine.Replace(text)
 	}
-	if text != "" && strings.ContainsAny(text[:1], "=+-@\t") {
+	return escape.Controls(text)
+}
+
+const (
+	formulaSigns = "=+-@"
+	// otherSeparators may take the place of the comma. Brazilian spreadsheets split lines at semicolons.
+	otherSeparators = ";\t"
+)
+
+var (
+	innerFormula = regexp.MustCompile(`([;\t][ "]*)([-=+@])`)
+	innerGuard   = regexp.MustCompile(`([;\t][ "]*)'([-=+@])`)
+)
+
+// Guard is like Cell for a CSV file, whose cells have no type. It also puts an apostrophe before whatever a
+// spreadsheet could take for a formula: at the start, and after a semicolon or a tab. Guarding a text twice changes
+// nothing more.
+func Guard(text string) string {
+	text = Cell(text)
+	if strings.ContainsAny(text, otherSeparators) {
+		text = innerFormula.ReplaceAllString(text, "$1'$2")
+	}
+	if strings.IndexAny(text, formulaSigns+"\t") == 0 {
 		return "'" + text
 	}
 	return text
+}
+
+// Unguard removes the apostrophes that Guard puts before formulas.
+func Unguard(text string) string {
+	if rest, ok := strings.CutPrefix(text, "'"); ok && strings.IndexAny(rest, formulaSigns) == 0 {
+		text = rest
+	}
+	return innerGuard.ReplaceAllString(text, "$1$2")
 }
 
 // Verbatim is a cell that is not guarded, such as a decimal number that may be negative. It must not be a user's text.
 type Verbatim string
 
 // CSV writes rows to a buffer. After a write has failed, Row and Flush keep returning the error.
-type CSV struct{ out *csv.Writer }
+type CSV struct{ out *bufio.Writer }
 
 // NewCSV returns a CSV that writes to w. It begins with the heading, if there is one.
 func NewCSV(w io.Writer, heading ...string) *CSV {
-	c := &CSV{csv.NewWriter(w)}
+	c := &CSV{bufio.NewWriter(w)}
 	if len(heading) > 0 {
 		_ = c.Row(Cells(heading)...) // Flush reports the error
 	}
@@ -48,21 +84,31 @@ func (c *CSV) Row(cells ...any) error {
 	for i, cell := range cells {
 		switch cell := cell.(type) {
 		case Verbatim:
-			texts[i] = string(cell)
+			texts[i] = quote(string(cell))
 		case string:
-			texts[i] = Guard(cell)
+			texts[i] = quote(Guard(cell))
 		default:
-			texts[i] = Guard(fmt.Sprint(cell))
+			texts[i] = quote(Guard(fmt.Sprint(cell)))
 		}
 	}
-	return c.out.Write(texts)
+	_, err := c.out.WriteString(strings.Join(texts, ",") + "\n")
+	return err
+}
+
+// quote quotes a cell if package csv would, or if it has a formula after another separator.
+func quote(text string) string {
+	first, _ := utf8.DecodeRuneInString(text)
+	const endOfPostgresData = `\.`
+	isAmbiguous := strings.ContainsAny(text, ",\"\r\n") || unicode.IsSpace(first) || text == endOfPostgresData
+	hidesFormula := strings.ContainsAny(text, otherSeparators) && innerGuard.MatchString(text)
+	if !isAmbiguous && !hidesFormula {
+		return text
+	}
+	return `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
 }
 
 // Flush writes any buffered rows.
-func (c *CSV) Flush() error {
-	c.out.Flush()
-	return c.out.Error()
-}
+func (c *CSV) Flush() error { return c.out.Flush() }
 
 // Cells converts texts to the cells of a row.
 func Cells(texts []string) []any {
@@ -90,9 +136,17 @@ type Text struct {
 	rows  strings.Builder
 }
 
-// Row adds a row. Its last cell is not aligned, and a tab within a cell begins another cell. A row with only one cell
-// ends all columns, so the rows after it are aligned separately.
-func (t *Text) Row(cells ...string) { t.rows.WriteString(strings.Join(cells, "\t") + "\n") }
+// Row adds a row. Each cell is escaped, so that it stays in its line and its column. The last cell is not aligned. A
+// row with only one cell ends all columns, so the rows after it are aligned separately.
+func (t *Text) Row(cells ...string) {
+	for i, cell := range cells {
+		if i > 0 {
+			t.rows.WriteByte('\t')
+		}
+		t.rows.WriteString(escape.Line(cell))
+	}
+	t.rows.WriteByte('\n')
+}
 
 // String returns the aligned rows.
 func (t *Text) String() string {

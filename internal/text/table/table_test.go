@@ -17,6 +17,23 @@ func TestOnlyVerbatimCellsMayBeginLikeAFormula(t *testing.T) {
 	}
 }
 
+func TestNoSeparatorUncoversAFormula(t *testing.T) {
+	for text, want := range map[string]string{
+		"km 2;=1+1":     `"km 2;'=1+1"`,
+		"a\t \"@b":      "\"a\t \"\"'@b\"",
+		"a; b":          "a; b",
+		" a":            `" a"`,
+		"\x1b[2J\u202e": `\u{1b}[2J\u{202e}`,
+	} {
+		if got := Format(nil, [][]any{{text}}); got != want+"\n" {
+			t.Errorf("%q becomes %q, want %q", text, got, want)
+		}
+		if guarded := Guard(text); Guard(guarded) != guarded || Unguard(guarded) != Cell(text) {
+			t.Errorf("%q is guarded as %q, and read back as %q", text, guarded, Unguard(guarded))
+		}
+	}
+}
+
 func TestFlushReportsAFailedWrite(t *testing.T) {
 	r, w := io.Pipe()
 	if err := r.Close(); err != nil {

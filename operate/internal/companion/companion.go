@@ -51,7 +51,7 @@ func Dir(dir, name string) string {
 func Path(dir, name string) string { return filepath.Join(Dir(dir, name), configFile) }
 
 // Command returns the command line that runs a companion with the configuration at path.
-func Command(name, path string) string { return Programs[name] + " --config " + shell.Quoted(path) }
+func Command(name, path string) string { return Programs[name] + " --config " + shell.Path(path) }
 
 // Unit returns the systemd unit that runs a companion with the configuration at path.
 func Unit(name, path string) string {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/internal/system/memlimit"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 )
 
 // answers returns a handler that responds with the result of the callback, encoded as JSON. A *file is sent unchanged,
@@ -138,7 +139,7 @@ func (s *Server) answer(r *http.Request, find func(*http.Request) (any, error)) 
 		s.log.ErrorContext(r.Context(), "cannot encode a response as JSON", "error", err)
 		return &kept{body: newBody("application/json", []byte("{}")), status: http.StatusInternalServerError}
 	}
-	return &kept{body: newBody("application/json", text), status: status, asOf: asOf}
+	return &kept{body: newBody("application/json", escape.JSON(text)), status: status, asOf: asOf}
 }
 
 // refused is the body of an error response.

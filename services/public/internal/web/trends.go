@@ -290,7 +290,7 @@ func (t *trends) csv(columns csvTable) []byte {
 			for _, rest := range columns.rows(d) {
 				var row []any
 				for _, cell := range slices.Concat(common, rest) {
-					row = append(row, table.Verbatim(spreadsheetCell(cell)))
+					row = append(row, spreadsheetCell(cell))
 				}
 				rows = append(rows, row)
 			}
@@ -300,17 +300,12 @@ func (t *trends) csv(columns csvTable) []byte {
 	return []byte(table.Format(heading, rows))
 }
 
-var (
-	negativeNumber = regexp.MustCompile(`^-\d+(\.\d+)?$`)
-	// innerFormula matches a formula after a separator that a spreadsheet may use instead of the comma. Brazilian
-	// spreadsheets split lines at semicolons.
-	innerFormula = regexp.MustCompile(`([;\t][ "]*)([-=+@])`)
-)
+var negativeNumber = regexp.MustCompile(`^-\d+(\.\d+)?$`)
 
-// spreadsheetCell escapes text that a spreadsheet could evaluate as a formula. Numbers are left unchanged.
-func spreadsheetCell(text string) string {
+// spreadsheetCell returns the cell for a text. A negative number needs no guard.
+func spreadsheetCell(text string) any {
 	if strings.HasPrefix(text, "-") && negativeNumber.MatchString(text) {
-		return text
+		return table.Verbatim(text)
 	}
-	return innerFormula.ReplaceAllString(table.Guard(text), "$1'$2")
+	return text
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
+	"github.com/lacre-metrology/lacre/internal/text/table"
 )
 
 const formulaSite = `=1+1;@x, "São José"`
@@ -232,7 +233,8 @@ func FuzzTrendQuery(f *testing.F) {
 		if err != nil && reason.Of(err) != reason.Malformed || err == nil && (q.weeks < 1 || q.weeks > maxWeeks) {
 			t.Errorf("%+v, %v", q, err)
 		}
-		for part := range strings.SplitSeq(spreadsheetCell(q.site), ";") {
+		cell := table.Format(nil, [][]any{{spreadsheetCell(q.site)}})
+		for part := range strings.SplitSeq(strings.TrimPrefix(cell, `"`), ";") {
 			if strings.IndexAny(part, "=+-@") == 0 && !negativeNumber.MatchString(q.site) {
 				t.Errorf("%q contains the formula %q", q.site, part)
 			}
