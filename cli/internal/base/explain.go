@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/redact"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
@@ -45,6 +46,7 @@ func (a *App) SayError(err error) {
 // like a remedy gets no line, because it may come from an untrusted file or node.
 func withOwnRemedies(err error) string {
 	text, remedies := remedy.Split(err)
+	text = filelimit.ShortenLines(redact.Text(text)) // a secret that was cut would not be recognised
 	for _, advice := range remedies {
 		text += remedyLine + advice
 	}

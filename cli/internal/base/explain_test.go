@@ -52,3 +52,11 @@ func TestARemedyReachesAJSONLogWithoutLayout(t *testing.T) {
 		t.Errorf("logged %q, want %q", line.Error, want)
 	}
 }
+
+func TestALongCauseIsShortened(t *testing.T) {
+	cause := fmt.Errorf("%q has no unit\nsecond line", strings.Repeat("a", 1<<20))
+	text := explain(remedy.With(cause, "give a unit"))
+	if len(text) > 2100 || !strings.HasSuffix(text, "has no unit\nsecond line"+remedyLine+"give a unit") {
+		t.Errorf("the error has %d bytes, and ends with %q", len(text), text[len(text)-60:])
+	}
+}

@@ -3,7 +3,7 @@ package filelimit
 import (
 	"errors"
 	"fmt"
-	"slices"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -32,6 +32,15 @@ func Shorten(text string) string {
 	return text[:head] + gap + text[tail:]
 }
 
+// ShortenLines applies Shorten to each line of a text.
+func ShortenLines(text string) string {
+	lines := strings.Split(text, "\n")
+	for i, line := range lines {
+		lines[i] = Shorten(line)
+	}
+	return strings.Join(lines, "\n")
+}
+
 // ShortenError returns an error that wraps err and has its text, shortened. It returns err if that is nil or short.
 func ShortenError(err error) error {
 	if err == nil || len(err.Error()) <= maxErrorBytes {
@@ -48,14 +57,20 @@ type shortened struct {
 func (s *shortened) Error() string { return s.text }
 func (s *shortened) Unwrap() error { return s.err }
 
-// Join is like errors.Join for the errors of one file. It shortens the first errors, and only counts the others.
+// Join is like errors.Join for the errors of one file. Its text has the first errors, shortened, and only counts the
+// others. Each line counts as an error, because the given errors may be joined already.
 func Join(all []error) error {
-	listed := slices.Clone(all[:min(len(all), maxErrors)])
-	for i, err := range listed {
-		listed[i] = ShortenError(err)
+	joined := errors.Join(all...)
+	if joined == nil {
+		return nil
 	}
-	if len(all) > maxErrors {
-		listed = append(listed, fmt.Errorf("only the first %d of %d errors are listed", maxErrors, len(all)))
+	full := joined.Error()
+	lines := strings.SplitN(full, "\n", maxErrors+1)
+	if len(lines) > maxErrors {
+		lines[maxErrors] = fmt.Sprintf("only the first %d of %d errors are listed", maxErrors, strings.Count(full, "\n")+1)
 	}
-	return errors.Join(listed...)
+	if text := ShortenLines(strings.Join(lines, "\n")); text != full {
+		return &shortened{text: text, err: joined}
+	}
+	return joined
 }

@@ -13,7 +13,7 @@ import (
 
 func TestJoinListsTheFirstErrorsShortened(t *testing.T) {
 	long := fmt.Errorf("line 1: %s: %w", strings.Repeat("€", maxErrorBytes), io.EOF)
-	err := Join(slices.Repeat([]error{long}, maxErrors+1))
+	err := Join([]error{long, errors.Join(slices.Repeat([]error{long}, maxErrors)...)})
 	lines := strings.Split(err.Error(), "\n")
 	if len(lines) != maxErrors+1 || !errors.Is(err, io.EOF) || !strings.Contains(lines[maxErrors], "of 101 errors") {
 		t.Fatalf("%d lines, the last of which is %.100q", len(lines), lines[len(lines)-1])

@@ -17,6 +17,10 @@ import (
 // maxKeys limits the keys of one mapping, because the library compares every two of them.
 const maxKeys = 4096
 
+// mappingItems is what a mapping counts as, beside its keys. It becomes a struct, each of whose fields may be missing
+// and cause an error.
+const mappingItems = 4
+
 // A LimitError reports that a file is beyond a limit. Its syntax may be correct.
 type LimitError struct{ text string }
 
@@ -89,7 +93,7 @@ func (e *expansion) visit(node *yaml.Node) error {
 	e.bytesLeft -= len(node.Value)
 	switch node.Kind {
 	case yaml.MappingNode:
-		e.itemsLeft -= len(node.Content) / 2
+		e.itemsLeft -= mappingItems + len(node.Content)/2
 		if err := checkKeys(node); err != nil {
 			return err
 		}
@@ -98,8 +102,8 @@ func (e *expansion) visit(node *yaml.Node) error {
 	default:
 	}
 	if e.itemsLeft < 0 || e.bytesLeft < 0 {
-		return beyondLimit("line %d: the entries, with what their aliases repeat, are too many for the size of the "+
-			"file; use fewer aliases", node.Line)
+		return beyondLimit("line %d: the entries, with what any aliases repeat, are too many for the size of the "+
+			"file; is it the right file?", node.Line)
 	}
 	for _, child := range node.Content {
 		if err := e.visit(child); err != nil {
