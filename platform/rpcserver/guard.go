@@ -36,7 +36,7 @@ const (
 
 	// A weight estimates the cost of a message's bytes, or of its elements. Anonymous messages share
 	// heavyWeightPerSecond for weights above maxLightWeight. A suspension or an audit's call is lighter, and never waits.
-	elementWeight        = 128
+	elementWeight        = 16
 	maxLightWeight       = 256 << 10
 	heavyWeightPerSecond = 8 << 20
 	heavyWeightBurst     = 32 << 20

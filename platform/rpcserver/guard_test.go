@@ -141,8 +141,13 @@ func TestOnlyHeavyAnonymousRequestsWait(t *testing.T) {
 			t.Errorf("many %s, registered: %v", name, err)
 		}
 	}
-	if err := send(ctx, n.dial(nil), getStatus, sized(96<<10)); err != nil {
-		t.Errorf("a request as large as any statement: %v", err)
+	keyRange := field(2, append(field(1, make([]byte, 24)), field(2, make([]byte, 24))...))
+	for name, request := range map[string][]byte{
+		"as large as any statement": sized(96 << 10), "for the most ranges": bytes.Repeat(keyRange, 4096),
+	} {
+		if err := send(ctx, n.dial(nil), "/lacre.ledger.v1.LedgerService/GetRegisterProof", request); err != nil {
+			t.Errorf("a request %s: %v", name, err)
+		}
 	}
 }
 
