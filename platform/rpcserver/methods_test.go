@@ -139,6 +139,8 @@ func send(ctx context.Context, connection *grpc.ClientConn, method string, reque
 // allocated returns the bytes that the process allocates while f runs.
 func allocated(f func()) uint64 {
 	var before, after runtime.MemStats
+	runtime.GC() // twice, to empty the pools of buffers that earlier calls filled
+	runtime.GC()
 	runtime.ReadMemStats(&before)
 	f()
 	runtime.ReadMemStats(&after)

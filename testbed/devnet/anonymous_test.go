@@ -111,6 +111,8 @@ func allocatedBy(t *testing.T, connection *grpc.ClientConn, method string, reque
 	encoded := new(emptypb.Empty)
 	encoded.ProtoReflect().SetUnknown(wire)
 	var before, after runtime.MemStats
+	runtime.GC() // twice, to empty the pools of buffers that earlier calls filled
+	runtime.GC()
 	runtime.ReadMemStats(&before)
 	_ = connection.Invoke(t.Context(), method, encoded, new(emptypb.Empty)) // a refusal counts like an answer
 	runtime.ReadMemStats(&after)
