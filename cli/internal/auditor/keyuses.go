@@ -2,6 +2,7 @@ package auditor
 
 import (
 	"context"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -88,8 +89,9 @@ func runKeyUses(ctx context.Context, a *base.App, r *keyUsesRun, name string) (e
 			if u.Kind != keyuse.Statement && u.Kind != keyuse.Event {
 				return nil
 			}
-			_, err := escape.Fprintf(out, "%s  record %d, block of %s, by key %.8s.. of %s\n  %s: %s\n",
+			text := escape.Sprintf("%s  record %d, block of %s, by key %.8s.. of %s\n  %s: %s\n",
 				u.Kind, u.Record, u.BlockTime, u.Key, u.Holder, u.Subject, u.Detail)
+			_, err := io.WriteString(out, text)
 			return err
 		}
 	}

@@ -52,8 +52,7 @@ func (i *invocation) sayAsOf(asOf time.Time, height uint64) {
 		return
 	}
 	i.saidAsOf = true
-	//nolint:errcheck // as in App.Say.
-	escape.Fprintf(i.stderr(),
-		"as of %s (block %d): the source has no later certificate, so anything later is unknown\n",
+	text := escape.Sprintf("as of %s (block %d): the source has no later certificate, so anything later is unknown\n",
 		notation.Second(asOf.UnixNano()), height)
+	io.WriteString(i.stderr(), text) //nolint:errcheck // as in App.Say.
 }

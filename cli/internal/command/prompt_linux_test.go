@@ -160,3 +160,18 @@ func TestCtrlDIsNoPassphrase(t *testing.T) {
 	d.press("\x04")
 	d.awaitExit(base.ExitUsage)
 }
+
+func TestDraftingAsksAboutAControlCharacter(t *testing.T) {
+	t.Chdir(t.TempDir())
+	digest := strings.Repeat("a", 64)
+	for answer, code := range map[string]int{"no": base.ExitUsage, "yes": base.ExitOK} {
+		d := startDialogue(t, "meter status suspend m --reason km\u202e14 --sequence 2 --network-id "+digest+
+			" --predecessor "+digest+" --out "+answer)
+		d.awaitPrompt(`should the text "km\u202e14" contain`)
+		d.press(answer + "\n")
+		d.awaitExit(code)
+		if _, err := os.Stat(answer); (err == nil) != (code == base.ExitOK) {
+			t.Errorf("after the answer %q, the draft has the error %v", answer, err)
+		}
+	}
+}

@@ -97,10 +97,8 @@ func Sprintf(format string, args ...any) string {
 	return fmt.Sprintf(format, escaped...)
 }
 
-// Fprintf writes the result of Sprintf to w.
-func Fprintf(w io.Writer, format string, args ...any) (int, error) {
-	return io.WriteString(w, Sprintf(format, args...))
-}
+// Fprintf appends the result of Sprintf to b.
+func Fprintf(b *strings.Builder, format string, args ...any) { b.WriteString(Sprintf(format, args...)) }
 
 type oneLine struct{ value any }
 
