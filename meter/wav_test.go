@@ -8,6 +8,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/internal/formats/wav/wavtest"
+	"github.com/lacre-metrology/lacre/internal/testing/testmemory"
 	"github.com/lacre-metrology/lacre/meter"
 )
 
@@ -58,6 +59,22 @@ func TestWAVCountsAreExactOrRefused(t *testing.T) {
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%+v: got %.200s, want %s", c.options, got, c.want)
 		}
+	}
+}
+
+func TestAWAVFileCostsWhatItsSizeSuggests(t *testing.T) {
+	empty := wavtest.Piped(wavtest.PCM(1, 1, 8))
+	largest := wavtest.PCM(8, 1, 32, make([]int, 8*sample.MaxSamplesPerChannel)...)
+	for want, file := range map[string]string{
+		"":                    largest,
+		"want at most 131072": empty + strings.Repeat("a", 16<<20),
+		"more than 64 MiB":    empty + strings.Repeat("a", meter.MaxRecordingBytes),
+		"it has no chunk":     wavtest.RIFF(strings.Repeat(wavtest.Chunk("JUNK", ""), 1<<20)),
+	} {
+		testmemory.Check(t, len(file), want, func() error {
+			_, err := meter.ReadRecording(strings.NewReader(file), meter.ImportOptions{Wide: true, Whole: true})
+			return err
+		})
 	}
 }
 

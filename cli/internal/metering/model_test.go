@@ -38,7 +38,7 @@ import (
 //   - `1.234` for 1234 in a table that commas separate;
 //   - a 00:00 that closes its date in a single row, or in sorted rows with a gap beside that midnight;
 //   - a duplicate row in the hour that the clocks repeat;
-//   - short rows that lack all of their neighbours in two or more consecutive intervals;
+//   - short rows that state no length, and lack all of their neighbours in two or more consecutive intervals;
 //   - `--times end` for numbered hours, if rows are missing or the clocks skip midnight.
 //
 // The model changes meter numbers only in columns, and has no separate metering points for import and export. The

@@ -152,6 +152,9 @@ func (h *household) rowsByDirection(rows []row) [2][]row {
 // mayLeaveGaps reports whether empty cells that mean zero may become gaps without a question. The command asks only if
 // an empty cell would discard energy of the other direction.
 func (h *household) mayLeaveGaps() bool {
+	if h.spans != nil {
+		return h.emptyIsZero // any short row may be without energy
+	}
 	for _, s := range h.slots {
 		for direction := range h.directions {
 			for part := range h.parts {

@@ -79,7 +79,7 @@ func (h *household) titles(rows []row) (lines [][]string) {
 
 // arrange returns one row for each line of the table's body.
 func (h *household) arrange(rows []row) (body []row) {
-	for _, r := range rows {
+	for _, r := range h.shorten(rows) {
 		if r.state == absent {
 			continue
 		}

@@ -26,7 +26,7 @@ func (h *household) addTimeColumns() {
 	}
 	h.answer("--clock", "local")
 	f := h.chooseClockFormat()
-	start := func(r row) (string, string) { return f.write(h.at(r.index)) }
+	start := func(r row) (string, string) { return f.write(h.startOf(r)) }
 	if h.quantity == readings {
 		h.answer("--midnight", "opens")
 		h.addInstant(f, h.words.stamp, start)
@@ -38,10 +38,16 @@ func (h *household) addTimeColumns() {
 		h.answer("--times", "start")
 		h.answer("--midnight", "opens")
 		h.addInstant(f, h.timeHeading(ends[0], "end"), start)
+		h.addLengthColumn()
 	case "end times":
 		h.answer("--times", "end")
 		h.addInstant(f, h.timeHeading(ends[1], "start"), h.chooseEnds(f))
+		h.addLengthColumn()
 	default:
+		statesLength := h.spans != nil && h.quirk("short rows state their length beside their end", 2)
+		if statesLength {
+			h.addLengthColumn()
+		}
 		h.contradict("--times", "end")
 		h.addInstant(f, ends[0], start)
 		if f.joiner != "" {
@@ -49,10 +55,12 @@ func (h *household) addTimeColumns() {
 			return
 		}
 		early := time.Duration(0)
-		if h.quirk("an interval ends with its last minute", 3) {
+		// Without a length or seconds, 00:00 to 00:04 may be a short row that lacks a minute.
+		mayEndEarly := h.spans == nil || statesLength || f.clock == time.TimeOnly
+		if mayEndEarly && h.quirk("an interval ends with its last minute", 3) {
 			early = time.Second
 		}
-		h.addColumn(ends[1], func(r row) string { return h.at(r.index + 1).Add(-early).In(f.zone).Format(f.clock) })
+		h.addColumn(ends[1], func(r row) string { return h.endOf(r).Add(-early).In(f.zone).Format(f.clock) })
 	}
 }
 
@@ -138,7 +146,7 @@ func (h *household) chooseEnds(f clockFormat) func(row) (date, clock string) {
 		}
 	}
 	return func(r row) (string, string) {
-		date, clock := f.write(h.at(r.index + 1))
+		date, clock := f.write(h.endOf(r))
 		if closingHour != "" && strings.HasPrefix(clock, "00:00") {
 			date, _ = f.write(h.at(r.index))
 			clock = closingHour + clock[2:]
@@ -156,7 +164,7 @@ func (h *household) chooseSorting(f clockFormat) {
 		return
 	}
 	h.sortKey = func(r row) string {
-		return h.at(r.index).In(f.zone).Format(time.DateOnly) + h.at(r.index+1).In(f.zone).Format(time.TimeOnly)
+		return h.at(r.index).In(f.zone).Format(time.DateOnly) + h.endOf(r).In(f.zone).Format(time.TimeOnly)
 	}
 }
 

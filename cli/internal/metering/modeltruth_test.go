@@ -29,6 +29,7 @@ type household struct {
 	hourSkipped bool           // the clocks go forward in or near the period
 	replaced    bool
 	mishaps     []rowState // what can happen to a row
+	spans       [][]span   // of the rows of each slot; nil if no row is short
 
 	emptyIsZero   bool // a cell without energy is empty
 	split         bool // each direction has separate files
@@ -94,6 +95,7 @@ func newHousehold(seed uint64) *household {
 	h.choosePeriod()
 	h.chooseRegisters()
 	h.generateEnergies()
+	h.chooseShortRows()
 	h.chooseFormat()
 	return h
 }
@@ -228,7 +230,8 @@ const (
 
 // A row is what a file says about an interval, or about the readings at its start.
 type row struct {
-	slot            // with the values as written, in mWh
+	slot // with the values as written, in mWh
+	span
 	index           int
 	state           rowState
 	direction, part int // only if there is a row for each register

@@ -7,7 +7,13 @@ import (
 	"unicode"
 )
 
-var lengthCell = regexp.MustCompile(`(?i)^(?:(?:PT)?(\d{1,4}) ?(?:m|min|mins|minutes)|PT(\d\d?)H)$`)
+// lengthCell matches a length such as "15 min" or PT1H30M. The groups are minutes, or else the days, hours, minutes and
+// seconds of ISO 8601.
+var lengthCell = regexp.MustCompile(`(?i)^(?:(?:PT)?(\d{1,4}) ?(?:m|min|mins|minutes)|P(\d\d?)D|` +
+	`PT(?:(\d\d?)H)?(?:(\d{1,4})M)?(?:(\d{1,5})S)?)$`)
+
+// maxMeanings bounds the cache of meaningAt.
+const maxMeanings = 100_000
 
 // A meaning describes how a cell qualifies the energies in its row.
 type meaning struct {
@@ -31,7 +37,7 @@ func (r *reader) meaningAt(t row, c int) meaning {
 	m, known := col.meanings[text]
 	if !known {
 		m = col.meaningOf(text)
-		if r.cachedMeanings < maxRows {
+		if r.cachedMeanings < maxMeanings {
 			r.cachedMeanings++
 			col.meanings[text] = m
 		}
@@ -56,14 +62,22 @@ func (col *column) meaningOf(text string) (m meaning) {
 	} else if found := mentionedUnits(text); len(found) == 1 {
 		m.unit = found[0]
 	}
-	if length := lengthCell.FindStringSubmatch(text); length != nil {
-		m.minutes = digitsValue(length[1]) + 60*digitsValue(length[2])
-	}
+	m.minutes = minutesIn(text)
 	folded := fold(text)
 	for d, pattern := range saysDirection {
 		m.direction[d] = pattern.MatchString(folded)
 	}
 	return m
+}
+
+// minutesIn returns the length that a cell states in whole minutes, or 0.
+func minutesIn(cell string) int64 {
+	m := lengthCell.FindStringSubmatch(cell)
+	if m == nil || digitsValue(m[5])%60 != 0 {
+		return 0
+	}
+	hours := 24*digitsValue(m[2]) + digitsValue(m[3])
+	return 60*hours + digitsValue(m[1]+m[4]) + digitsValue(m[5])/60
 }
 
 // digitsValue returns the value of the few digits that a pattern has matched, or 0 if there are none.

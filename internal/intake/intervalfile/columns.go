@@ -271,7 +271,7 @@ func (r *reader) mayHaveEnergy(c int) bool {
 	if col.role != "" || col.ignored || col.words == "remarks" || r.headings[c] == "" {
 		return false
 	}
-	if first := r.body[0].cell(c); unitCell.MatchString(first) || lengthCell.MatchString(first) {
+	if first := r.body[0].cell(c); unitCell.MatchString(first) || minutesIn(first) != 0 {
 		return false
 	}
 	unit := symbolOf(col.unit)

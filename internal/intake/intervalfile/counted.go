@@ -61,16 +61,19 @@ func (t row) isShifted() bool {
 // noteRepeatedTimes records whether the rows of one series have a time twice because the clocks repeat it. Equal rows
 // do not show that if other rows are copied too.
 func (r *reader) noteRepeatedTimes(rows []row) {
+	if r.followsClocks || !slices.ContainsFunc(rows, func(t row) bool { return len(t.instants) == 2 }) {
+		return
+	}
 	var repeats, differs, copies bool
-	seen := make(map[int64]row)
-	for _, t := range rows {
+	seen := make(map[int64]int) // indices of rows
+	for i, t := range rows {
 		at := t.instants[0].Unix()
 		earlier, twice := seen[at]
-		seen[at] = t
+		seen[at] = i
 		switch {
 		case twice && len(t.instants) == 2:
 			repeats = true
-			differs = differs || !slices.Equal(earlier.Cells, t.Cells)
+			differs = differs || !slices.Equal(rows[earlier].Cells, t.Cells)
 		case twice:
 			copies = true
 		}

@@ -62,7 +62,7 @@ func (r *reader) reportZeroCells(all []*series) {
 	cells := 0
 	for _, s := range all {
 		for t := range s.emptyLines {
-			if _, used := s.values[t]; used {
+			if _, used := s.values.at(t); used {
 				cells++
 			}
 		}
@@ -75,7 +75,7 @@ func (r *reader) reportZeroCells(all []*series) {
 // hasEnergyAt reports whether a series of a direction has a value other than zero for a time.
 func hasEnergyAt(all []*series, direction int, minute int64) bool {
 	return slices.ContainsFunc(all, func(s *series) bool {
-		v := s.values[minute]
+		v, _ := s.values.at(minute)
 		return s.direction == direction && v.counts+v.opposite > 0
 	})
 }

@@ -130,16 +130,14 @@ func (r *reader) isEstimate(s *series, t row) (bool, error) {
 func (r *reader) dropEstimates(all []*series) {
 	estimated := make(map[int64]bool)
 	for _, s := range all {
-		for t, v := range s.values {
+		for _, v := range s.values {
 			if v.estimate {
-				estimated[t] = true
+				estimated[v.time()] = true
 			}
 		}
 	}
 	for _, s := range all {
-		for t := range estimated {
-			delete(s.values, t)
-		}
+		s.values = slices.DeleteFunc(s.values, func(v value) bool { return estimated[v.time()] })
 	}
 	r.estimatedTimes = estimated
 	r.Estimates = len(estimated)

@@ -6,6 +6,7 @@
 // Invariants:
 //   - If a table has two readings, Read returns a QuestionError that names the flags that settle it.
 //   - A unit, zone, interval length or end time that the table states is used or checked.
+//   - Shorter rows that state their lengths make an interval only if they cover each of its minutes once.
 //   - An estimate is never returned as an interval, and no series joins the rows of two meters.
 //   - The conversion to counts is exact, apart from floating-point noise and 0.5 mWh for a power, or Read fails.
 //   - A table reports the direction that it lacks, and Join never takes a missing direction for zero.
@@ -19,13 +20,20 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/interval"
+	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 	"github.com/lacre-metrology/lacre/platform/tabular"
 )
 
 // Limits of a table.
 const (
-	MaxBytes = 64 << 20
-	maxRows  = 600_000 // a year of intervals of one minute
+	MaxBytes  = 64 << 20
+	maxRows   = 600_000 // a year of intervals of one minute
+	maxNotes  = 10_000  // titles and comments
+	maxSeries = 100     // chosen columns and registers
+
+	// A table may have freeValues chosen cells, and one more for each bytesPerValue bytes.
+	freeValues    = 1_000_000
+	bytesPerValue = 6
 )
 
 // Options are the meter's parameters and the user's answers. An empty answer leaves the matter to the table.
@@ -125,12 +133,13 @@ type reader struct {
 	statedMinutes                 int64 // according to lengthNote
 
 	// The times.
-	earliest, latest int64  // of the chosen rows, with or without a value, in minutes since 1970
-	hasEnd           bool   // every row states its start and its end
-	trend            int    // positive if the rows ascend, negative if they descend, and 0 if they do not show it
-	unplaced         string // why rows of a repeated hour are left out, or ""
-	numbered         bool   // times of day are the time since the day began, whatever the clocks show
-	followsClocks    bool   // some row shows that the times are not counted
+	firstShort       *shortRow // nil if no row states a length below the meter's
+	earliest, latest int64     // of the chosen rows, with or without a value, in minutes since 1970
+	hasEnd           bool      // every row states its start and its end
+	trend            int       // positive if the rows ascend, negative if they descend, and 0 if they do not show it
+	unplaced         string    // why rows of a repeated hour are left out, or ""
+	numbered         bool      // times of day are the time since the day began, whatever the clocks show
+	followsClocks    bool      // some row shows that the times are not counted
 }
 
 // length returns the length of the meter's intervals.
@@ -141,6 +150,7 @@ type row struct {
 	tabular.Row
 	instants []time.Time  // two if the clocks repeat the time
 	skipped  bool         // the time is written as the first minute of an hour that the clocks skip
+	length   uint8        // in whole minutes until its end, if every row states one
 	counted  *countedTime // only on a day on which the clocks change
 }
 
@@ -159,6 +169,11 @@ func (r *reader) remark(format string, args ...any) {
 
 // Read reads a table.
 func Read(file []byte, o Options) (*Table, error) {
+	table, err := readTable(file, o)
+	return table, filelimit.ShortenError(err)
+}
+
+func readTable(file []byte, o Options) (*Table, error) {
 	r := &reader{Options: o, earliest: math.MaxInt64, numberColumn: -1, status: -1, registers: [2]int{-1, -1}}
 	r.Name = o.File
 	r.acceptedMarks = make(map[markUse]bool)
@@ -166,7 +181,7 @@ func Read(file []byte, o Options) (*Table, error) {
 		return nil, err
 	}
 	stages := []func() error{
-		r.chooseColumns, r.declareMarks, r.findUnnamedMeters,
+		r.chooseColumns, func() error { return r.checkDensity(len(file)) }, r.declareMarks, r.findUnnamedMeters,
 		r.readNotes, r.readTimes, r.selectMeter, r.checkReplacement, r.settleMarks,
 	}
 	for _, stage := range stages {
@@ -187,7 +202,7 @@ func Read(file []byte, o Options) (*Table, error) {
 	needed := r.neededValues(all, times)
 	r.dropEstimates(all)
 
-	if err := r.settle(all, times); err != nil {
+	if err := r.settle(all); err != nil {
 		return nil, err
 	}
 	if err := r.checkEmptyCells(all, needed); err != nil {
@@ -199,8 +214,8 @@ func Read(file []byte, o Options) (*Table, error) {
 	if err := r.checkTotals(all, timesOf(all)); err != nil {
 		return nil, err
 	}
-	if step := leastStep(times); step < r.Minutes && !r.hasEnd {
-		r.coarsen(all, times, step)
+	if err := r.lengthen(all, times, needed); err != nil {
+		return nil, r.withUnplaced(r.withEmptyCells(all, err))
 	}
 	if err := r.combine(all, needed); err != nil {
 		return nil, r.withUnplaced(r.withEmptyCells(all, err))

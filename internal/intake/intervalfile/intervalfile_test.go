@@ -117,6 +117,28 @@ var exports = map[string]struct {
 		text: "end,import\n2026-01-31T00:00Z,9\n2026-01-31T00:05Z,3\n2026-01-31T00:10Z,2\n2026-01-31T00:15Z,1\n" +
 			"2026-01-31T00:30Z,4\n",
 		want: "01-31 00:00 6/0", remark: "2 of its 3"},
+	"stated lengths add up, or leave a gap": {
+		text: lengths + "2026-01-31T00:00Z,9,PT15M\n2026-01-31T00:15Z,1,PT10M\n2026-01-31T00:25Z,2,5 min\n" +
+			"2026-01-31T00:30Z,4,PT5M\n2026-01-31T00:45Z,3,PT900S\n2026-01-31T01:05Z,1,PT10M\n",
+		want: "01-31 00:00 9/0, 01-31 00:15 3/0, 01-31 00:45 3/0", remark: "2 of its 5"},
+	"a title states the length, and times mark the end": {
+		text: "5 minute data\nend,import\n2026-01-31T01:05Z,3\n2026-01-31T01:10Z,2\n2026-01-31T01:15Z,1\n" +
+			"2026-01-31T01:30Z,4\n",
+		want: "01-31 01:00 6/0", remark: "1 of its 2"},
+	"among short rows, a missing minute is a gap": {
+		text: "start,end,import\n2026-01-31T00:00Z,00:14Z,5\n2026-01-31T00:14Z,00:14:59Z,1\n" +
+			"2026-01-31T00:15Z,00:29Z,7\n",
+		want: "01-31 00:00 6/0", remark: "1 of its 2"},
+	"power is weighted by its length": {
+		text:    "start,import (W),length\n2026-01-31T00:00Z,60,PT10M\n2026-01-31T00:10Z,1200,PT5M\n",
+		options: Options{Energy: "power"}, want: "01-31 00:00 110/0"},
+	"the tariff changes within an interval": {
+		text:    "start,import T1,import T2,length\n2026-01-31T00:00Z,3,,PT5M\n2026-01-31T00:05Z,,4,PT10M\n",
+		options: Options{Unit: "Wh", Energy: "amounts"}, want: "01-31 00:00 7/0"},
+	"a short row is estimated": {
+		text: "start,import,length,quality\n2026-01-31T00:00Z,3,PT15M,measured\n2026-01-31T00:15Z,2,PT5M,measured\n" +
+			"2026-01-31T00:20Z,1,PT10M,estimated\n",
+		options: Options{SkipEstimates: true}, want: "01-31 00:00 3/0", remark: "1 of its 2"},
 	"frequent readings": {
 		text:    "time,UsageKwh\n2026-01-31T00:00Z,1\n2026-01-31T00:01Z,2\n2026-01-31T00:15Z,3\n",
 		options: Options{Columns: columns("2"), Energy: "readings"}, want: "01-31 00:00 2000/0 @[1000 0]"},
@@ -157,6 +179,8 @@ func TestExportsAreRead(t *testing.T) {
 
 const head, first = "start,import\n", "2026-01-31T00:00Z,1\n"
 
+const lengths = "start,import,length\n"
+
 func TestAmbiguousTablesAreQuestions(t *testing.T) {
 	const inWh = "start,import (Wh)\n"
 	for _, c := range []struct {
@@ -195,6 +219,8 @@ func TestAmbiguousTablesAreQuestions(t *testing.T) {
 		{"start;import (Wh)\n2026-01-31T00:00Z;1.234", Options{}, "may separate thousands"},
 		{"start;import (Wh)\n2026-01-31T00:00Z;1.234\n2026-01-31T00:15Z;0,5", Options{}, "write all numbers alike"},
 		{head + first + "2026-01-31T00:00Z,2", Options{}, "lines 2 and 3 have different values"},
+		{"end (UTC),import,length\n2026-01-31 00:00,1,PT15M\n2026-01-31 00:05,1,PT5M\n2026-01-31 23:45,1,PT15M",
+			Options{}, "--midnight closes"},
 		{"start,end,import\n2026-01-31T00:00Z,00:15Z,1", Options{Energy: "readings"}, "--time-column"},
 	} {
 		var question QuestionError
@@ -231,6 +257,17 @@ func TestBadCountsAreRefusedWithTheirCause(t *testing.T) {
 		{head + "2026-01-30T23:45Z,1\n" + first + hours, "the rows are 60 min apart"},
 		{"start,end,import\n2026-01-31T00:00Z,2026-01-31T01:00Z,1", `"interval_length=60 min"`},
 		{"start,import,length\n2026-01-31T00:00Z,1,30min", "covers 30 min"},
+		{lengths + "2026-01-31T00:00Z,1,P1D", "covers 1440 min"},
+		{lengths + "2026-01-31T00:00Z,1,PT5M\n2026-01-31T00:15Z,1,PT5M", "(if not, give --ignore-column 3)"},
+		{lengths + "2026-01-31T00:00Z,1,PT10M\n2026-01-31T00:10Z,1,PT10M", "part of two intervals"},
+		{lengths + "2026-01-31T00:00Z,1,PT10M\n2026-01-31T00:05Z,1,PT5M", "lines 2 and 3 overlap"},
+		{lengths + "2026-01-31T00:00Z,3,PT15M\n2026-01-31T00:05Z,2,PT15M\n2026-01-31T00:10Z,1,PT15M", "overlap"},
+		{lengths + "2026-01-31T00:00Z,1,PT15M\n2026-01-31T00:00Z,1,PT5M", "different values"},
+		{lengths + "2026-01-31T00:00Z,1,PT10M\n2026-01-31T00:10Z,1,", "line 3: other rows state their length"},
+		{"start,end,import,length\n2026-01-31T00:00Z,00:15Z,1,PT5M", "its times are 15 min apart"},
+		{"start,end,import\n2026-01-31T00:00Z,00:05:30Z,1", "interval_length is 15 min"},
+		{"start,import,import_register,length\n2026-01-31T00:00Z,1,7,PT5M", "covers 5 min"},
+		{head + "2026-01-31T00:00Z,18446744073709551615\n2026-01-31T00:05Z,2\n2026-01-31T00:10Z,0", "not a count"},
 		{"start,import (kWh)\n2026-01-31T00:00Z,0.0005", "rounding would lose digits"},
 		{"start,import (kWh)\n2026-01-31T00:00Z,-0.5", "is negative"},
 		{"start,import (kWh)\n2026-01-31T00:00Z,1e99", "too large"},

@@ -3,7 +3,6 @@ package intervalfile
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -15,10 +14,14 @@ import (
 // timesOf returns the times at which any series has a value, in minutes since 1970 and in ascending order.
 func timesOf(all []*series) (times []int64) {
 	for _, s := range all {
-		times = slices.AppendSeq(times, maps.Keys(s.values))
+		times = slices.Grow(times, len(s.values))
+		for _, v := range s.values {
+			times = append(times, v.time())
+		}
+		slices.Sort(times)
+		times = slices.Compact(times)
 	}
-	slices.Sort(times)
-	return slices.Compact(times)
+	return times
 }
 
 func leastStep(times []int64) int64 {
@@ -29,8 +32,12 @@ func leastStep(times []int64) int64 {
 	return least
 }
 
-// checkSteps checks that the times are those of the meter's intervals, or of equal parts of them.
+// checkSteps checks that the times are those of the meter's intervals, or of equal parts of them. It leaves a table
+// that states shorter lengths to addShortRows.
 func (r *reader) checkSteps(times []int64) error {
+	if r.firstShort != nil {
+		return nil
+	}
 	least := r.Minutes
 	if len(times) > 1 && !r.hasEnd {
 		least = leastStep(times)
@@ -54,6 +61,19 @@ func (r *reader) checkSteps(times []int64) error {
 	return nil
 }
 
+// lengthen reduces rows that are shorter than the meter's intervals to those intervals.
+func (r *reader) lengthen(all []*series, times []int64, needed [2]int) error {
+	step := leastStep(times)
+	switch {
+	case r.firstShort == nil && step >= r.Minutes:
+	case r.firstShort != nil || statesLengths(all):
+		return r.addShortRows(all, needed)
+	default:
+		r.coarsen(all, times, step)
+	}
+	return nil
+}
+
 // coarsen reduces rows that are step minutes apart to the meter's intervals. An interval that lacks one of its parts
 // becomes a gap. Data loggers keep their older data in longer steps, so consecutive whole intervals may come before or
 // after the short rows.
@@ -70,19 +90,20 @@ func (r *reader) coarsen(all []*series, times []int64, step int64) {
 		step = -step
 	}
 	for _, s := range all {
-		long := func(t int64) bool { _, ok := s.values[t]; return ok && (t < from || t > until) }
-		whole := make(map[int64]value)
-		for t, v := range s.values {
+		long := func(t int64) bool { _, ok := s.values.at(t); return ok && (t < from || t > until) }
+		var whole valueList
+		for _, v := range s.values {
+			t := v.time()
 			ok := t%r.Minutes == 0
 			if r.Energy != readings && (!long(t) || !long(t-r.Minutes) && !long(t+r.Minutes)) {
 				for part := t + step; ok && part%r.Minutes != 0; part += step {
 					var w value
-					w, ok = s.values[part]
+					w, ok = s.values.at(part)
 					v.add(w)
 				}
 			}
 			if ok {
-				whole[t] = v
+				whole = append(whole, v)
 			}
 		}
 		s.values = whole
@@ -101,11 +122,11 @@ func (r *reader) otherLength(finding string, minutes int64) error {
 func timeOf(minute int64) string { return notation.Time(time.Unix(60*minute, 0)) }
 
 // settle decides whether the numbers are amounts or readings, and which end of an interval the times mark.
-func (r *reader) settle(all []*series, times []int64) error {
+func (r *reader) settle(all []*series) error {
 	stated := r.statedTimes()
 	for _, s := range all {
 		if r.Energy == "" && !r.HasRegisters && (!slices.Contains(s.units, counts) || stated != start) &&
-			s.looksLikeReadings(times) {
+			s.looksLikeReadings() {
 			return ask("the numbers in %s seldom fall: give --energy readings if they are a register's readings, "+
 				"or --energy amounts if each is the energy of one interval", r.name(s.column))
 		}
@@ -153,7 +174,9 @@ func (r *reader) neededValues(all []*series, times []int64) (needed [2]int) {
 // combine makes a row of each interval that has the needed values.
 func (r *reader) combine(all []*series, needed [2]int) error {
 	var next interval.Sample // what the previous row implies
-	for _, t := range timesOf(all) {
+	times := timesOf(all)
+	r.Rows = slices.Grow(r.Rows, len(times))
+	for _, t := range times {
 		sum, err := r.addUp(all, t)
 		if err != nil {
 			return err
@@ -212,8 +235,8 @@ func (r *reader) addUp(all []*series, minute int64) (sum intervalSum, err error)
 		for d, added := range energy {
 			total := uint64(sum.Energy[d]) + added
 			if max(total, added) > math.MaxUint32 {
-				return sum, faultAt(v.line, s.column, "%d is not a count that one interval can hold (0 to %d): check "+
-					"the unit, --energy and meter_constant", total, uint32(math.MaxUint32))
+				return sum, faultAt(int(v.line), s.column, "%d is not a count that one interval can hold (0 to %d): "+
+					"check the unit, --energy and meter_constant", max(total, added), uint32(math.MaxUint32))
 			}
 			sum.Energy[d] = uint32(total)
 		}
@@ -224,24 +247,24 @@ func (r *reader) addUp(all []*series, minute int64) (sum intervalSum, err error)
 		}
 		sum.Status |= v.status
 		sum.found[s.direction]++
-		sum.line = v.line
+		sum.line = int(v.line)
 	}
 	return sum, nil
 }
 
 // energyAt returns the counts of a series in the interval with the given time, and reports whether they are known.
 func (r *reader) energyAt(s *series, minute int64) (v value, ok bool, err error) {
-	v, ok = s.values[minute]
+	v, ok = s.values.at(minute)
 	if ok && r.Energy == power {
 		v, err = r.integrate(v, s.column)
 	}
 	if !ok || r.Energy != readings {
 		return v, ok, err
 	}
-	later, ok := s.values[minute+r.Minutes]
+	later, ok := s.values.at(minute + r.Minutes)
 	if ok && later.counts < v.counts {
-		return v, false, faultAt(later.line, s.column, "the reading is lower than the one in line %d: empty the cell "+
-			"if it is wrong, or split the file here if the meter was replaced", v.line)
+		return v, false, faultAt(int(later.line), s.column, "the reading is lower than the one in line %d: empty the "+
+			"cell if it is wrong, or split the file here if the meter was replaced", v.line)
 	}
 	v.register = v.counts
 	v.counts = later.counts - v.counts
@@ -271,7 +294,7 @@ func (r *reader) setPeriod() {
 // filled returns how many series of a direction have a value for a time.
 func filled(all []*series, direction int, minute int64) (n int) {
 	for _, s := range all {
-		if v, ok := s.values[minute]; ok && v.rows > 0 && s.direction == direction {
+		if v, _ := s.values.at(minute); v.weight > 0 && s.direction == direction {
 			n++
 		}
 	}

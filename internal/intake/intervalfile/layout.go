@@ -1,6 +1,7 @@
 package intervalfile
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -49,7 +50,9 @@ func (r *reader) findBody(file []byte) error {
 	})
 	r.Remarks = append(r.Remarks, remarks...)
 	for _, t := range rows[first+len(body):] {
-		r.addNote(t, footerNote)
+		if err := r.addNote(t, footerNote); err != nil {
+			return err
+		}
 	}
 	return r.setBody(body, header)
 }
@@ -68,6 +71,7 @@ func (r *reader) noHeader(line int) error {
 // setBody keeps the rows that do not repeat the header, as joined files do. A header below new titles begins another
 // table, which may be of another meter or direction.
 func (r *reader) setBody(rows []tabular.Row, header tabular.Row) error {
+	r.body = make([]row, 0, len(rows))
 	for _, t := range rows {
 		if !slices.Equal(t.Cells, header.Cells) {
 			r.body = append(r.body, row{Row: t})
@@ -104,7 +108,7 @@ func (r *reader) splitRows(file []byte) ([]tabular.Row, error) {
 		return nil, err
 	}
 
-	r.commas = !strings.ContainsAny(string(text), ";\t|")
+	r.commas = !bytes.ContainsAny(text, ";\t|")
 	rows := all[:0]
 	for _, t := range all {
 		if err := joinLines(t); err != nil {
@@ -112,12 +116,15 @@ func (r *reader) splitRows(file []byte) ([]tabular.Row, error) {
 		}
 		switch {
 		case slices.Contains(ignored, t.Line):
-			r.addNote(t, ignoredNote)
+			err = r.addNote(t, ignoredNote)
 			r.remark("line %d is ignored: %.60q", t.Line, strings.Join(t.Cells, " "))
 		case len(t.Cells) == 1 && strings.HasPrefix(t.Cells[0], "#"):
-			r.addNote(t, commentNote)
+			err = r.addNote(t, commentNote)
 		default:
 			rows = append(rows, t)
+		}
+		if err != nil {
+			return nil, err
 		}
 	}
 	return rows, nil
@@ -179,7 +186,9 @@ func (r *reader) readHead(head []tabular.Row) (header tabular.Row, err error) {
 		}
 	}
 	for _, t := range titles {
-		r.addNote(t, titleNote)
+		if err := r.addNote(t, titleNote); err != nil {
+			return header, err
+		}
 	}
 	return header, nil
 }

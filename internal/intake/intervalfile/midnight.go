@@ -25,14 +25,18 @@ type sequence struct {
 // sequenceOf returns the order of the rows if shift is added to each 00:00.
 func (r *reader) sequenceOf(stamps []walltime.Stamp, order walltime.Order, shift time.Duration) (found sequence) {
 	var rises, falls int
-	var previous time.Time
-	walls := make([]time.Time, len(stamps))
+	var previous, earliest, latest time.Time
 	for i, s := range stamps {
 		wall, _ := s.Wall(order) // place reports a wrong date
 		if isMidnight(s) {
 			wall = wall.Add(shift)
 		}
-		walls[i] = wall
+		if i == 0 || wall.Before(earliest) {
+			earliest = wall
+		}
+		if i == 0 || wall.After(latest) {
+			latest = wall
+		}
 		step := wall.Sub(previous)
 		previous = wall
 		if i == 0 || step == 0 {
@@ -48,7 +52,7 @@ func (r *reader) sequenceOf(stamps []walltime.Stamp, order walltime.Order, shift
 		}
 	}
 	found.disorder = min(rises, falls)
-	found.span = slices.MaxFunc(walls, time.Time.Compare).Sub(slices.MinFunc(walls, time.Time.Compare))
+	found.span = latest.Sub(earliest)
 	return found
 }
 
@@ -71,10 +75,12 @@ func (r *reader) midnightCloses(stamps []walltime.Stamp, order walltime.Order) (
 	shuffled := min(opening.disorder, closing.disorder) > len(stamps)/5+1
 	// A lone 00:00 before a gap fits both readings.
 	lone := opening.joins == 0 && !marksStart && r.Energy != readings && hasLaterDate(stamps, stamps[first], order)
-	// Sorting moves a 00:00 that closes its date to the top of that date. It then fits at least as well at the bottom.
+	// Sorting moves a 00:00 that closes its date to the top of that date. It then fits at least as well at the bottom,
+	// apart from rows that differ in length.
+	fitsAtBottom := closing.span > 0 && closing.span < opening.span+r.length()
 	times := cmp.Or(r.Times, r.statedTimes())
 	mayMarkEnd := (times == end || times == "") && r.Energy != readings
-	mayBeSorted := mayMarkEnd && stamps[first].Zone == nil && closing.span > 0 && closing.span <= opening.span
+	mayBeSorted := mayMarkEnd && stamps[first].Zone == nil && fitsAtBottom
 	switch {
 	case mayBeSorted && times == "":
 		return false, ask("it does not say whether %s marks the start or the end of each interval: give --times start "+

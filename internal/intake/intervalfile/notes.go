@@ -42,13 +42,17 @@ var (
 	unitName   = regexp.MustCompile(`^\pL+[3³]?$`)
 )
 
-func (r *reader) addNote(t tabular.Row, kind noteKind) {
+func (r *reader) addNote(t tabular.Row, kind noteKind) error {
+	if len(r.notes)+len(r.ignoredNotes) == maxNotes {
+		return faultAt(t.Line, -1, "there are more than %d titles and comments; is it the right file?", maxNotes)
+	}
 	n := &note{row: row{Row: t}, kind: kind, text: strings.Join(t.Cells, " ")}
 	if kind == ignoredNote {
 		r.ignoredNotes = append(r.ignoredNotes, n)
 	} else {
 		r.notes = append(r.notes, n)
 	}
+	return nil
 }
 
 // adjacent returns the note that is offset lines from note i if both have several cells, and else an empty row. Some

@@ -67,7 +67,7 @@ func (r *reader) checkNumberedLength(stamps []walltime.Stamp) error {
 		r.Minutes)
 }
 
-// statesLength reports whether a title or a cell states the length of the rows, which checkLength then compares.
+// statesLength reports whether a title or a cell states the length of the rows, which lengthOf then compares.
 func (r *reader) statesLength() bool {
 	for c := range r.columns {
 		if r.meaningAt(r.body[0], c).minutes != 0 {

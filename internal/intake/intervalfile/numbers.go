@@ -183,15 +183,15 @@ func (r *reader) lostDigits(line, column int, what string) error {
 // round by half of the module's resolution, which is 1 mWh.
 func (r *reader) integrate(v value, column int) (value, error) {
 	const microwattMinutesPerKWh = 60e9
-	factor := big.NewRat(r.Minutes*r.Constant, microwattMinutesPerKWh*v.rows)
+	factor := big.NewRat(r.Minutes*r.Constant, microwattMinutesPerKWh*int64(v.weight))
 	for _, size := range []*uint64{&v.counts, &v.opposite} {
 		exact := new(big.Rat).SetUint64(*size)
 		whole, distance := nearest(exact.Mul(exact, factor))
 		if !whole.IsInt64() {
-			return v, faultAt(v.line, column, "the power is too large: check the unit and meter_constant")
+			return v, faultAt(int(v.line), column, "the power is too large: check the unit and meter_constant")
 		}
 		if r.milliwattHours(distance) > 0.5 {
-			return v, r.lostDigits(v.line, column, fmt.Sprintf("the energy of this power in %d min", r.Minutes))
+			return v, r.lostDigits(int(v.line), column, fmt.Sprintf("the energy of this power in %d min", r.Minutes))
 		}
 		if distance > 0 {
 			r.remark("power times length is rounded by at most 0.5 mWh for each value")

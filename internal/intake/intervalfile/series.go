@@ -23,42 +23,25 @@ type series struct {
 	label         string   // the folded heading and key
 	onlyEstimates bool     // the heading calls the values estimated
 	units         []string // in which the values are written
-	values        map[int64]value
+	values        valueList
 	emptyLines    map[int64]int // the lines of its empty cells
 }
 
-// A value is what a series has for one time. Power is in microwatts until integrate converts it.
-type value struct {
-	counts   uint64
-	opposite uint64 // counts in the other direction, from a negative net value
-	register uint64
-	status   interval.Status
-	estimate bool  // its number is not read
-	rows     int64 // how many numbers it is the sum of
-	line     int
-}
-
-func (v *value) add(part value) {
-	v.counts += part.counts
-	v.opposite += part.opposite
-	v.status |= part.status
-	v.rows += part.rows
-}
-
 // looksLikeReadings reports whether the values are not all 0, and fall much less often than they rise.
-func (s *series) looksLikeReadings(times []int64) bool {
+func (s *series) looksLikeReadings() bool {
 	var rises, falls int
 	var previous uint64
-	for _, t := range times {
-		if v, ok := s.values[t]; ok && s.emptyLines[t] == 0 {
-			size := v.counts + v.opposite
-			if size > previous {
-				rises++
-			} else if size < previous {
-				falls++
-			}
-			previous = size
+	for _, v := range s.values {
+		if s.emptyLines[v.time()] != 0 {
+			continue
 		}
+		size := v.counts + v.opposite
+		if size > previous {
+			rises++
+		} else if size < previous {
+			falls++
+		}
+		previous = size
 	}
 	return rises > 4*falls
 }
@@ -78,7 +61,6 @@ func (r *reader) newSeries(from source, key string) *series {
 		key:           key,
 		label:         strings.TrimSpace(heading + " " + foldWithoutUnit(key)),
 		onlyEstimates: saysEstimate.MatchString(heading),
-		values:        make(map[int64]value),
 		emptyLines:    make(map[int64]int),
 	}
 }
@@ -89,24 +71,15 @@ func (r *reader) readSeries() (all []*series, err error) {
 		slices.Reverse(r.body)
 	}
 	for i, from := range r.sources {
-		var keys []string
-		groups := make(map[string][]row)
-		for _, t := range r.body {
-			if !from.selects(t) {
-				continue
-			}
-			if slices.ContainsFunc(r.sources[:i], func(s source) bool { return s.column == from.column && s.selects(t) }) {
-				return nil, ask("%s is chosen twice: check --import-column and --export-column", r.name(from.column))
-			}
-			key := t.cell(from.where)
-			if groups[key] = append(groups[key], t); len(groups[key]) == 1 {
-				keys = append(keys, key)
-			}
+		keys, groups, err := r.rowsByKey(from, r.sources[:i])
+		if err != nil {
+			return nil, err
 		}
 		for _, key := range keys {
 			s := r.newSeries(from, key)
-			if all = append(all, s); len(all) > 100 {
-				return nil, ask("more than 100 columns and registers are chosen: check --import-column and --export-column")
+			if all = append(all, s); len(all) > maxSeries {
+				return nil, ask("more than %d columns and registers are chosen: check --import-column and "+
+					"--export-column", maxSeries)
 			}
 			if err := r.checkOneMeter(groups[key]); err != nil {
 				return nil, err
@@ -123,16 +96,68 @@ func (r *reader) readSeries() (all []*series, err error) {
 	return all, nil
 }
 
+// rowsByKey returns the rows that a source selects, by the text that selects them. It fails if an earlier source has
+// one of their cells.
+func (r *reader) rowsByKey(from source, earlier []source) (keys []string, groups map[string][]row, err error) {
+	sizes := make(map[string]int)
+	for _, t := range r.body {
+		if !from.selects(t) {
+			continue
+		}
+		if slices.ContainsFunc(earlier, func(s source) bool { return s.column == from.column && s.selects(t) }) {
+			return nil, nil, ask("%s is chosen twice: check --import-column and --export-column", r.name(from.column))
+		}
+		key := t.cell(from.where)
+		if sizes[key]++; sizes[key] == 1 {
+			keys = append(keys, key)
+		}
+	}
+	if len(keys) == 1 && sizes[keys[0]] == len(r.body) {
+		return keys, map[string][]row{keys[0]: r.body}, nil
+	}
+
+	groups = make(map[string][]row)
+	for _, key := range keys {
+		groups[key] = make([]row, 0, sizes[key])
+	}
+	for _, t := range r.body {
+		if key := t.cell(from.where); sizes[key] > 0 {
+			groups[key] = append(groups[key], t)
+		}
+	}
+	return keys, groups, nil
+}
+
+// checkDensity fails if a file of the given size has more chosen cells than its share of memory can hold.
+func (r *reader) checkDensity(sizeBytes int) error {
+	allowed := freeValues + sizeBytes/bytesPerValue
+	chosen := 0
+	for _, s := range r.sources {
+		for _, t := range r.body {
+			if s.selects(t) {
+				chosen++
+			}
+		}
+		if chosen > allowed {
+			return fmt.Errorf("the chosen columns have more than %d cells, too many for its size: choose fewer "+
+				"columns, or split the file by month", allowed)
+		}
+	}
+	return nil
+}
+
 func (s source) selects(t row) bool { return s.where < 0 || s.pattern.MatchString(t.cell(s.where)) }
 
 // fill reads the values of a series. Of two rows with a time that the clocks repeat, the first is the earlier.
-func (r *reader) fill(s *series, rows []row) error {
+func (r *reader) fill(s *series, rows []row) (err error) {
 	total := make(map[int64]int)
 	seen := make(map[int64]int)
-	placed := make(map[int64]row)
 	for _, t := range rows {
-		total[t.instants[0].Unix()]++
+		if len(t.instants) == 2 {
+			total[t.instants[0].Unix()]++
+		}
 	}
+	values := make([]value, 0, len(rows))
 	for _, t := range rows {
 		at := t.instants[0].Unix()
 		if len(t.instants) == 2 {
@@ -156,41 +181,29 @@ func (r *reader) fill(s *series, rows []row) error {
 		if t.cell(s.column) == "" {
 			s.emptyLines[minute] = t.Line
 		}
-		if v.rows == 0 && !v.estimate {
-			continue
+		if v.weight > 0 || v.estimate {
+			v.minute = int32(minute)
+			values = append(values, v)
 		}
-		if other, twice := placed[at]; twice {
-			earlier := s.values[minute]
-			earlier.line = v.line
-			switch {
-			case v.estimate && (earlier.estimate || v.rows == 0):
-				continue
-			case earlier != v && earlier.rows > 0:
-				return ask(`lines %d and %d have different values for %s: if they belong to different registers or `+
-					`meters, choose the rows, as in --import-column "%d where COLUMN=VALUE"; otherwise check --zone, or `+
-					`delete the wrong row`, other.Line, t.Line, timeOf(minute), s.column+1)
-			}
-		}
-		placed[at] = t
-		s.values[minute] = v
 	}
-	return nil
+	s.values, err = listOf(values, s.column)
+	return err
 }
 
-// valueOf reads a row's energy, register and status.
+// valueOf reads a row's energy, length, register and status.
 func (r *reader) valueOf(s *series, t row) (v value, err error) {
-	v.line = t.Line
+	v.line = int32(t.Line)
 	if !isEmpty(t.cell(s.column)) || r.isZeroCell(t, s.column) {
-		v.rows = 1
+		v.weight = 1
 	}
 	v.estimate, err = r.isEstimate(s, t)
-	if err != nil || v.estimate || v.rows == 0 {
+	if err != nil || v.estimate || v.weight == 0 {
 		return v, err
 	}
 	if err := r.checkMarks(t, r.isZeroCell(t, s.column)); err != nil {
 		return v, err
 	}
-	if err := r.checkLength(t, s.column); err != nil {
+	if v.length, err = r.lengthOf(t, s.column); err != nil {
 		return v, err
 	}
 	energy, err := r.amountAt(t, s.column)
@@ -236,25 +249,4 @@ func (r *reader) statusOf(t row) (interval.Status, error) {
 	}
 	return 0, faultAt(t.Line, r.status, "%.40q is not a status: want OK or the sum of 1 (power cut), 2 (invalid "+
 		"clock) and 4 (fault); %s", cell, r.markRemedy(r.status, cell))
-}
-
-// checkLength checks the interval length in the first cell after a column that states one, or else in a title.
-func (r *reader) checkLength(t row, column int) error {
-	for i := range t.Cells {
-		c := (column + i) % len(t.Cells)
-		switch minutes := r.meaningAt(t, c).minutes; minutes {
-		case 0:
-		case r.Minutes:
-			r.columns[c].use(roleLength)
-			return nil
-		default:
-			return r.otherLength(fmt.Sprintf("the table says that line %d covers %d min (if not, give %s)",
-				t.Line, minutes, r.ignoreColumn(c)), minutes)
-		}
-	}
-	if r.lengthNote != nil && r.statedMinutes != r.Minutes {
-		return r.otherLength(fmt.Sprintf("the table says that line %d covers %d min (if not, give %s)",
-			t.Line, r.statedMinutes, r.ignoreLine(r.lengthNote.Line)), r.statedMinutes)
-	}
-	return nil
 }

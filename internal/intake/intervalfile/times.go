@@ -150,26 +150,54 @@ func (r *reader) stampsOf(t row) (stamps []walltime.Stamp, err error) {
 	return stamps, nil
 }
 
-// readTimes sets the instants of every row.
-func (r *reader) readTimes() (err error) {
-	stamps := make([][]walltime.Stamp, len(r.body))
+// allStamps returns the first stamp of each row, followed by the ends of those rows that statesEnd marks.
+func (r *reader) allStamps() (all []walltime.Stamp, statesEnd []bool, err error) {
+	all = make([]walltime.Stamp, len(r.body))
+	statesEnd = make([]bool, len(r.body))
+	zones := make(map[string]*time.Location) // each parsed offset is a new Location, which is larger than a row
 	for i, t := range r.body {
-		if stamps[i], err = r.stampsOf(t); err != nil {
-			return err
+		stamps, err := r.stampsOf(t)
+		if err != nil {
+			return nil, nil, err
+		}
+		for j, s := range stamps {
+			if s.Zone != nil {
+				stamps[j].Zone = cmp.Or(zones[s.Zone.String()], s.Zone)
+				zones[s.Zone.String()] = stamps[j].Zone
+			}
+		}
+		all[i] = stamps[0]
+		if statesEnd[i] = len(stamps) == 2; statesEnd[i] {
+			all = append(slices.Grow(all, len(r.body)-i), stamps[1])
 		}
 	}
-	all := slices.Concat(stamps...)
+	return all, statesEnd, nil
+}
+
+// readTimes sets the instants of every row.
+func (r *reader) readTimes() error {
+	all, statesEnd, err := r.allStamps()
+	if err != nil {
+		return err
+	}
+	stamps := all[:len(r.body)]
+	ends := all[len(r.body):]
 	order, unclear := walltime.OrderOf(all, r.timeHeadings(), walltime.Order(r.DateOrder))
 	zone, err := r.zoneOf(all)
 	if err = cmp.Or(err, unclear); err != nil {
 		return ask("%v", err)
 	}
-	r.hasEnd = !slices.ContainsFunc(stamps, func(list []walltime.Stamp) bool { return len(list) < 2 })
+	r.hasEnd = len(ends) == len(stamps)
 	if err := r.settleClocks(stamps, order); err != nil {
 		return err
 	}
 	for i := range r.body {
-		if err := r.place(&r.body[i], stamps[i], order, zone); err != nil {
+		var last *walltime.Stamp
+		if statesEnd[i] {
+			last = &ends[0]
+			ends = ends[1:]
+		}
+		if err := r.place(&r.body[i], stamps[i], last, order, zone); err != nil {
 			return err
 		}
 	}
@@ -179,7 +207,7 @@ func (r *reader) readTimes() (err error) {
 	}
 	r.body = slices.DeleteFunc(r.body, func(t row) bool { return t.instants == nil })
 	r.trend = trendOf(r.body)
-	local := r.body[0].instants[0].In(cmp.Or(stamps[first][0].Zone, zone))
+	local := r.body[0].instants[0].In(cmp.Or(stamps[first].Zone, zone))
 	r.explain("times", "line %d is at %s", r.body[0].Line, local.Format("15:04 on 2 January 2006, UTC-07:00"))
 	return r.checkSkippedTimes(zone)
 }
@@ -285,12 +313,8 @@ func statedZone(headings, title string) *time.Location {
 }
 
 // settleClocks decides whether the times of day are numbered intervals, and which day 00:00 belongs to.
-func (r *reader) settleClocks(stamps [][]walltime.Stamp, order walltime.Order) error {
-	firsts := make([]walltime.Stamp, len(stamps))
-	for i := range stamps {
-		firsts[i] = stamps[i][0]
-	}
-	late := slices.IndexFunc(firsts, func(s walltime.Stamp) bool { return s.Clock > day })
+func (r *reader) settleClocks(stamps []walltime.Stamp, order walltime.Order) error {
+	late := slices.IndexFunc(stamps, func(s walltime.Stamp) bool { return s.Clock > day })
 	r.numbered = r.Times == numbered || late >= 0 && r.Clock != countedClock
 	switch {
 	case r.numbered && r.Clock == localClock:
@@ -312,50 +336,51 @@ func (r *reader) settleClocks(stamps [][]walltime.Stamp, order walltime.Order) e
 		return nil
 	}
 	if r.numberColumn >= 0 {
-		return r.checkNumberedLength(firsts)
+		return r.checkNumberedLength(stamps)
 	}
-	closing, err := r.midnightCloses(firsts, order)
+	closing, err := r.midnightCloses(stamps, order)
 	if err != nil || !closing {
 		return err
 	}
 	r.remark("00:00 is read as 24:00, the end of the date in its row")
 	for i := range stamps {
-		if isMidnight(stamps[i][0]) {
-			stamps[i][0].Clock = day
+		if isMidnight(stamps[i]) {
+			stamps[i].Clock = day
 		}
 	}
 	return nil
 }
 
 // place sets a row's instants, and checks its end if it states one. A placeholder for a skipped time gets none.
-func (r *reader) place(t *row, stamps []walltime.Stamp, order walltime.Order, zone *time.Location) error {
+func (r *reader) place(t *row, first walltime.Stamp, last *walltime.Stamp, order walltime.Order,
+	zone *time.Location) error {
 	column := r.timeColumns[0]
-	wall, ok := stamps[0].Wall(order)
-	zone = cmp.Or(stamps[0].Zone, zone)
+	wall, ok := first.Wall(order)
+	zone = cmp.Or(first.Zone, zone)
 	switch {
 	case !ok || wall.Year() < 1971 || wall.Year() > 2200:
 		return faultAt(t.Line, column, "%.40q is not a date from 1971 to 2200, in the order of the other dates or of "+
 			"--date-order", t.cell(column))
-	case stamps[0].Clock%time.Minute != 0:
+	case first.Clock%time.Minute != 0:
 		return faultAt(t.Line, column, "%.40q is not a whole minute: give the nominal time of the interval",
 			t.cell(column))
 	case zone == nil:
 		return ask("%.40q in line %d has no time zone: give --zone, such as --zone Europe/Berlin or --zone UTC",
 			t.cell(column), t.Line)
 	case r.numbered || r.Clock == countedClock:
-		if err := r.placeCounted(t, wall.Add(-stamps[0].Clock), stamps[0].Clock, zone); err != nil {
+		if err := r.placeCounted(t, wall.Add(-first.Clock), first.Clock, zone); err != nil {
 			return err
 		}
 	default:
-		r.noteCountedTime(t, stamps[0], wall, zone)
+		r.noteCountedTime(t, first, wall, zone)
 		if err := r.placeLocal(t, wall, zone); err != nil {
 			return err
 		}
 	}
-	if len(stamps) == 1 || t.instants == nil {
+	if last == nil || t.instants == nil {
 		return nil
 	}
-	return r.checkEnd(t, wall, stamps[1], order, zone)
+	return r.checkEnd(t, wall, *last, order, zone)
 }
 
 // placeLocal sets the instants at which the clocks show wall.
@@ -375,32 +400,65 @@ func (r *reader) placeLocal(t *row, wall time.Time, zone *time.Location) error {
 	return nil
 }
 
-// checkEnd checks the length of a row that starts at wall and ends at last.
+// checkEnd checks and records the length of a row that starts at wall and ends at last.
 func (r *reader) checkEnd(t *row, wall time.Time, last walltime.Stamp, order walltime.Order,
 	zone *time.Location) error {
 	until, _ := last.Wall(order)
+	written := until.Sub(wall)
 	var lengths []time.Duration
 	if last.Zone == nil { // the end may be written in the offset of the start
-		lengths = append(lengths, until.Sub(wall))
+		lengths = append(lengths, written)
 	}
 	for _, to := range walltime.Instants(until, cmp.Or(last.Zone, zone)) {
 		lengths = append(lengths, to.Sub(t.instants[0]), to.Sub(t.instants[len(t.instants)-1]))
 	}
-	want := r.length()
-	if (until.Sub(wall)-want).Abs() > time.Minute && last.Zone == nil {
+	i := slices.IndexFunc(lengths, r.isWhole)
+	if i < 0 {
+		i = slices.IndexFunc(lengths, r.isShort)
+	}
+
+	finding := func(minutes int64) string {
+		return fmt.Sprintf("the times in line %d are %d min apart (--time-column chooses the start and the end)",
+			t.Line, minutes)
+	}
+	length := written + time.Hour
+	if i >= 0 {
+		length = lengths[i]
+	} else {
+		// The clocks may have gone back while the start is written in the earlier offset.
+		repeated := walltime.Instants(wall.Add(-time.Hour), zone)
+		fits := length == r.length() || r.isShort(length)
+		if len(repeated) != 2 || r.Clock == countedClock || !fits {
+			minutes := int64(written.Round(time.Minute) / time.Minute)
+			return r.otherLength(finding(minutes), minutes)
+		}
+		t.instants = repeated
+	}
+	if (written-length).Abs() > time.Minute && last.Zone == nil {
 		r.followsClocks = true // counted rows never seem longer or shorter than they are
 	}
-	if slices.ContainsFunc(lengths, func(d time.Duration) bool { return d <= want && d >= want-time.Minute && d > 0 }) {
-		return nil // some tables end a quarter hour at 00:14 or 00:14:59
+
+	minutes := int64((length + time.Second) / time.Minute)
+	if r.hasEnd {
+		t.length = uint8(minutes)
 	}
-	repeated := walltime.Instants(wall.Add(-time.Hour), zone)
-	if len(repeated) == 2 && r.Clock != countedClock && until.Sub(wall) == want-time.Hour {
-		t.instants = repeated // the clocks have gone back, but the start is written in the earlier offset
-		return nil
+	if !r.isWhole(length) && r.firstShort == nil {
+		r.firstShort = &shortRow{finding(minutes), minutes}
 	}
-	minutes := int64(until.Sub(wall).Round(time.Minute) / time.Minute)
-	return r.otherLength(fmt.Sprintf("the times in line %d are %d min apart (--time-column chooses the start and the "+
-		"end)", t.Line, minutes), minutes)
+	return nil
+}
+
+// isWhole reports whether a row that ends d after its start is one interval. Some tables end a quarter hour at 00:14 or
+// 00:14:59.
+func (r *reader) isWhole(d time.Duration) bool {
+	return d <= r.length() && d >= r.length()-time.Minute && d > r.length()/2
+}
+
+// isShort reports whether a row that ends d after its start may be a part of an interval. It must end with a minute or
+// with a minute's last second.
+func (r *reader) isShort(d time.Duration) bool {
+	endsMinute := (d+time.Second)%time.Minute <= time.Second
+	return r.hasEnd && r.mayHaveShortRows() && endsMinute && d > time.Second && d < r.length()
 }
 
 func (r *reader) skippedTime(t row) error {

@@ -2,6 +2,7 @@ package intervalfile
 
 import (
 	"fmt"
+	"iter"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,7 +20,41 @@ var ordinal = regexp.MustCompile(`[1-9]|\b[abc]$`)
 // An addend is a series as the search for totals sees it.
 type addend struct {
 	*series
-	amounts map[int64]int64 // negative in the opposite direction; for readings, the rise since the previous time
+	readingTimes []int64 // of all series, if the amounts are the rises of readings since the previous time
+}
+
+// amountOf returns the amount that a value stands for, and reports whether it is known. It is negative in the opposite
+// direction.
+func (a addend) amountOf(v value) (int64, bool) {
+	amount := int64(v.counts) - int64(v.opposite)
+	if a.readingTimes == nil {
+		return amount, true
+	}
+	i, _ := slices.BinarySearch(a.readingTimes, v.time())
+	previous, known := a.values.at(a.readingTimes[max(i-1, 0)])
+	if !known {
+		return 0, false
+	}
+	return amount - int64(previous.counts), true
+}
+
+// amountAt is like amountOf for a time.
+func (a addend) amountAt(minute int64) (int64, bool) {
+	if v, ok := a.values.at(minute); ok {
+		return a.amountOf(v)
+	}
+	return 0, false
+}
+
+// amounts yields the known amounts with their times.
+func (a addend) amounts() iter.Seq2[int64, int64] {
+	return func(yield func(int64, int64) bool) {
+		for _, v := range a.values {
+			if amount, known := a.amountOf(v); known && !yield(v.time(), amount) {
+				return
+			}
+		}
+	}
 }
 
 // checkTotals fails if the series of one direction include both a total and its parts.
@@ -47,21 +82,14 @@ func (r *reader) checkTotals(all []*series, times []int64) error {
 // true, the amounts are the differences of the values.
 func addendsOf(chosen []*series, times []int64, rises bool) (addends []addend, resolution int64) {
 	for _, s := range chosen {
-		a := addend{s, make(map[int64]int64)}
+		a := addend{series: s}
+		if rises {
+			a.readingTimes = times
+		}
 		hasEnergy := false
-		for i, t := range times {
-			v, ok := s.values[t]
-			amount := int64(v.counts) - int64(v.opposite)
-			if rises {
-				previous, known := s.values[times[max(i-1, 0)]]
-				ok = ok && known
-				amount -= int64(previous.counts)
-			}
-			if ok {
-				a.amounts[t] = amount
-				hasEnergy = hasEnergy || amount != 0
-				resolution = gcd(resolution, abs(amount))
-			}
+		for _, amount := range a.amounts() {
+			hasEnergy = hasEnergy || amount != 0
+			resolution = gcd(resolution, abs(amount))
 		}
 		if hasEnergy {
 			addends = append(addends, a)
@@ -127,8 +155,9 @@ func (a addend) isNamedTotalOf(part addend) bool {
 // covers reports whether a has energy together with part, and never less apart from rounding.
 func (a addend) covers(part addend, resolution int64) bool {
 	together := false
-	for t, amount := range a.amounts {
-		share := abs(part.amounts[t])
+	for t, amount := range a.amounts() {
+		share, _ := part.amountAt(t)
+		share = abs(share)
 		if abs(amount) < share-resolution {
 			return false
 		}
@@ -140,11 +169,11 @@ func (a addend) covers(part addend, resolution int64) bool {
 // equalsSum reports whether a is the sum of parts at every time, apart from rounding and missing cells.
 func (a addend) equalsSum(parts []addend, resolution int64) bool {
 	var energy, deviation, unknown float64
-	for t, amount := range a.amounts {
+	for t, amount := range a.amounts() {
 		rest := amount
 		complete := true
 		for _, part := range parts {
-			share, ok := part.amounts[t]
+			share, ok := part.amountAt(t)
 			rest -= share
 			complete = complete && ok
 		}
@@ -171,7 +200,7 @@ func (a addend) isPhaseBeside(parts []addend) bool {
 	}
 
 	distinct := make(map[int64]bool)
-	for _, amount := range a.amounts {
+	for _, amount := range a.amounts() {
 		if amount != 0 {
 			distinct[amount] = true
 		}
