@@ -46,6 +46,9 @@ func ReadSchema(file string) (s approval.Schema, err error) {
 // the scale 0, which is wrong by a power of ten if the author forgot it. Unscaled returns nil for a file
 // that ReadSchema refuses.
 func Unscaled(file string) []statement.Question {
+	if _, err := ReadSchema(file); err != nil { // the question would quote any amount of such a file
+		return nil
+	}
 	type field struct {
 		Name, Unit string
 		Scale      *int
