@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/internal/testing/testmemory"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
 )
@@ -74,7 +75,9 @@ func TestOnlyARegisteredCallerMayExceedTheBoundOfAConnection(t *testing.T) {
 	n.registry.revoke(n.gateway.SPKI())
 	for name, connection := range map[string]*grpc.ClientConn{"revoked": gateway, "anonymous": n.dial(nil)} {
 		var err error
-		cost := allocated(func() { err = send(t.Context(), connection, submit, request, grpc.MaxRetryRPCBufferSize(0)) })
+		cost := testmemory.Allocated(func() {
+			err = send(t.Context(), connection, submit, request, grpc.MaxRetryRPCBufferSize(0))
+		})
 		if status.Code(err) != codes.Unavailable || cost > 50_000_000 {
 			t.Errorf("%s: got %v after allocating %d bytes, want a closed connection within 50 MB", name, err, cost)
 		}
@@ -185,7 +188,7 @@ func TestAPlainHTTPClientFinishesItsUploadAndGetsTheRefusal(t *testing.T) {
 	defer transport.CloseIdleConnections()
 
 	var response *http.Response
-	cost := allocated(func() { response, err = transport.RoundTrip(request) })
+	cost := testmemory.Allocated(func() { response, err = transport.RoundTrip(request) })
 	if err != nil {
 		t.Fatal(err)
 	}

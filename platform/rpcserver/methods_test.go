@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -22,6 +21,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/internal/testing/testmemory"
 	_ "github.com/lacre-metrology/lacre/platform/callers" // registers the descriptors of all services
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
@@ -136,17 +136,6 @@ func send(ctx context.Context, connection *grpc.ClientConn, method string, reque
 	return nil
 }
 
-// allocated returns the bytes that the process allocates while f runs.
-func allocated(f func()) uint64 {
-	var before, after runtime.MemStats
-	runtime.GC() // twice, to empty the pools of buffers that earlier calls filled
-	runtime.GC()
-	runtime.ReadMemStats(&before)
-	f()
-	runtime.ReadMemStats(&after)
-	return after.TotalAlloc - before.TotalAlloc
-}
-
 func field(number protowire.Number, value []byte) []byte {
 	return protowire.AppendBytes(protowire.AppendTag(nil, number, protowire.BytesType), value)
 }
@@ -213,7 +202,7 @@ func TestN1_NoAnonymousRequestIsCostlyToDecode(t *testing.T) {
 	for name, method := range methodsUnder("lacre.", "grpc.health.", "grpc.reflection.") {
 		for _, p := range append(probesOf(method.Input()), largest) {
 			var err error
-			cost := allocated(func() { err = send(t.Context(), connection, name, p.request) })
+			cost := testmemory.Allocated(func() { err = send(t.Context(), connection, name, p.request) })
 			answered := err == nil || status.Code(err) == codes.InvalidArgument // reflection refuses an empty request
 			if reason.Of(err) != p.want || !answered {
 				t.Errorf("%s, %s: got %.200v, want %q", name, p.name, err, p.want)

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -22,6 +21,7 @@ import (
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testing/testmemory"
 	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 	"github.com/lacre-metrology/lacre/platform/callers"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -110,13 +110,9 @@ func allocatedBy(t *testing.T, connection *grpc.ClientConn, method string, reque
 	}
 	encoded := new(emptypb.Empty)
 	encoded.ProtoReflect().SetUnknown(wire)
-	var before, after runtime.MemStats
-	runtime.GC() // twice, to empty the pools of buffers that earlier calls filled
-	runtime.GC()
-	runtime.ReadMemStats(&before)
-	_ = connection.Invoke(t.Context(), method, encoded, new(emptypb.Empty)) // a refusal counts like an answer
-	runtime.ReadMemStats(&after)
-	return int(after.TotalAlloc-before.TotalAlloc) - len(wire)
+	return testmemory.Allocated(func() {
+		_ = connection.Invoke(t.Context(), method, encoded, new(emptypb.Empty)) // a refusal counts like an answer
+	}) - len(wire)
 }
 
 // TestN1_NoAnonymousCallIsCostly calls every public unary method of a running network. The tests of package rpcserver

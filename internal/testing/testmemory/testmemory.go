@@ -1,4 +1,4 @@
-// Package testmemory runs a reader of files under a cap on memory.
+// Package testmemory runs a reader of files under a cap on memory, and measures what a call allocates.
 //
 // Source: docs/reference/limits.md.
 //
