@@ -18,7 +18,7 @@ var wantedFiles = flag.Int("files", 0, "number of utilities' files to generate f
 // What a run of at least defaultFiles must reach. The shares are percentages of the households with truthful users.
 const (
 	defaultFiles      = 3000
-	quirkCount        = 112
+	quirkCount        = 116
 	leastPerQuirk     = 10
 	leastRead         = 95
 	leastReadPerQuirk = 80

@@ -52,9 +52,16 @@ func (h *household) divideInterval() (spans []span) {
 	return spans
 }
 
-// addLengthColumn adds a column that states the length of each row, if some rows are short.
+// addLengthColumn adds a column that states the length of each row. A table needs one only if some rows are short.
 func (h *household) addLengthColumn() {
-	if h.spans == nil {
+	if h.quirk("a column has the period of the document", 15) {
+		h.addColumn("Span", func(row) string { return "P1D" })
+	}
+	if h.spans == nil && !h.quirk("whole rows state their length", 6) {
+		return
+	}
+	if h.quirk("lengths are plain numbers", 2) {
+		h.addPlainLengths()
 		return
 	}
 	pattern := pick(h, "PT%dM", "%d min")
@@ -64,6 +71,21 @@ func (h *household) addLengthColumn() {
 		}
 		return fmt.Sprintf(pattern, h.lengthOf(r)/time.Minute)
 	})
+}
+
+// addPlainLengths adds a column of lengths whose unit is in the heading, or nowhere. Short rows may need the unit, so
+// the user then adds it.
+func (h *household) addPlainLengths() {
+	unit := pick(h, time.Second, time.Minute)
+	heading := pick(h, "Duration", "Interval length", "Resolution", "Dauer")
+	labelled := heading + map[time.Duration]string{time.Second: " (s)", time.Minute: " (min)"}[unit]
+	if !h.quirk("lengths have no unit", 2) {
+		heading = labelled
+	} else if h.spans != nil {
+		c := len(h.columns)
+		h.addLengthUnit = func() { h.columns[c].heading = labelled }
+	}
+	h.addColumn(heading, func(r row) string { return fmt.Sprint(int64(h.lengthOf(r) / unit)) })
 }
 
 // shorten replaces each row by its short rows. A mishap befalls only one of them, which spoils the interval.

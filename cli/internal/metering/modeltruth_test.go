@@ -31,6 +31,8 @@ type household struct {
 	mishaps     []rowState // what can happen to a row
 	spans       [][]span   // of the rows of each slot; nil if no row is short
 
+	addLengthUnit func() // edits the heading of the lengths; nil if there is no need
+
 	emptyIsZero   bool // a cell without energy is empty
 	split         bool // each direction has separate files
 	trimsFiles    bool // the missing rows are the first or the last

@@ -108,6 +108,11 @@ func (t *trial) sendAndCheck(rows []row) {
 		}
 	}
 	t.fault = t.checkBills()
+	if t.addLengthUnit != nil {
+		t.addLengthUnit()
+		t.addLengthUnit = nil
+		t.sendAndCheck(rows)
+	}
 }
 
 // send runs the command until it succeeds, or until the user has no answer to its refusal.

@@ -83,7 +83,7 @@ func (r *reader) reportRows() {
 	var keys []string
 	unselected := 0
 	for _, t := range r.body {
-		if slices.ContainsFunc(r.sources, func(s source) bool { return s.selects(t) }) {
+		if r.isChosen(t) {
 			continue
 		}
 		unselected++

@@ -1,16 +1,10 @@
 package intervalfile
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
 )
-
-// lengthCell matches a length such as "15 min" or PT1H30M. The groups are minutes, or else the days, hours, minutes and
-// seconds of ISO 8601.
-var lengthCell = regexp.MustCompile(`(?i)^(?:(?:PT)?(\d{1,4}) ?(?:m|min|mins|minutes)|P(\d\d?)D|` +
-	`PT(?:(\d\d?)H)?(?:(\d{1,4})M)?(?:(\d{1,5})S)?)$`)
 
 // maxMeanings bounds the cache of meaningAt.
 const maxMeanings = 100_000
@@ -19,7 +13,7 @@ const maxMeanings = 100_000
 type meaning struct {
 	unit      string
 	onlyUnit  bool    // the cell has nothing but the unit
-	minutes   int64   // the length of the interval, or 0
+	minutes   int64   // the length of the row, oddLength, calendarLength, or 0
 	estimate  bool    // the row is not measured
 	direction [2]bool // the cell names the import, or the export
 }
@@ -31,7 +25,7 @@ func (r *reader) meaningAt(t row, c int) meaning {
 		return meaning{}
 	}
 	col := &r.columns[c]
-	if col.marks == noMarks && !strings.ContainsFunc(text, unicode.IsLetter) {
+	if col.marks == noMarks && !col.hasLengths && !strings.ContainsFunc(text, unicode.IsLetter) {
 		return meaning{}
 	}
 	m, known := col.meanings[text]
@@ -47,7 +41,7 @@ func (r *reader) meaningAt(t row, c int) meaning {
 
 func (col *column) meaningOf(text string) (m meaning) {
 	if col.marks == noMarks && isNumber(text) {
-		return m
+		return meaning{minutes: col.minutesOf(text)}
 	}
 	if col.ignored {
 		return meaning{estimate: col.clearlyMarksEstimate(text)}
@@ -62,22 +56,12 @@ func (col *column) meaningOf(text string) (m meaning) {
 	} else if found := mentionedUnits(text); len(found) == 1 {
 		m.unit = found[0]
 	}
-	m.minutes = minutesIn(text)
+	m.minutes = col.minutesOf(text)
 	folded := fold(text)
 	for d, pattern := range saysDirection {
 		m.direction[d] = pattern.MatchString(folded)
 	}
 	return m
-}
-
-// minutesIn returns the length that a cell states in whole minutes, or 0.
-func minutesIn(cell string) int64 {
-	m := lengthCell.FindStringSubmatch(cell)
-	if m == nil || digitsValue(m[5])%60 != 0 {
-		return 0
-	}
-	hours := 24*digitsValue(m[2]) + digitsValue(m[3])
-	return 60*hours + digitsValue(m[1]+m[4]) + digitsValue(m[5])/60
 }
 
 // digitsValue returns the value of the few digits that a pattern has matched, or 0 if there are none.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 var directions = [2]string{"import", "export"}
@@ -56,6 +57,10 @@ type column struct {
 	marks    markStyle
 	declared bool               // it has marks only according to --measured-mark or --skip-mark
 	meanings map[string]meaning // cached by meaningAt
+
+	hasLengths bool          // its heading announces lengths, so they may be plain numbers
+	timeUnit   time.Duration // of those numbers according to the heading, or 0
+	dismissed  bool          // its lengths are not those of the rows
 }
 
 // maxDistinct bounds the texts that are kept for a column.
@@ -99,9 +104,14 @@ func (r *reader) chooseColumns() error {
 		r.columns[s.column].role = roleEnergy
 		r.columns[s.column].silent = true
 	}
-	unclear := len(r.sources) == 0
 	for c := range r.columns {
 		r.classify(c)
+	}
+	if err := r.findLengthColumns(); err != nil {
+		return err
+	}
+	unclear := len(r.sources) == 0
+	for c := range r.columns {
 		unclear = unclear || r.mayHaveEnergy(c)
 	}
 	if unclear && !r.chosen() {

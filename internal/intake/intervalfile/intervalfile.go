@@ -29,7 +29,7 @@ const (
 	MaxBytes  = 64 << 20
 	maxRows   = 600_000 // a year of intervals of one minute
 	maxNotes  = 10_000  // titles and comments
-	maxSeries = 100     // chosen columns and registers
+	maxSeries = 100     // chosen columns and registers, or columns of lengths
 
 	// A table may have freeValues chosen cells, and one more for each bytesPerValue bytes.
 	freeValues    = 1_000_000
@@ -182,7 +182,7 @@ func readTable(file []byte, o Options) (*Table, error) {
 	}
 	stages := []func() error{
 		r.chooseColumns, func() error { return r.checkDensity(len(file)) }, r.declareMarks, r.findUnnamedMeters,
-		r.readNotes, r.readTimes, r.selectMeter, r.checkReplacement, r.settleMarks,
+		r.readNotes, r.readTimes, r.selectMeter, r.checkReplacement, r.settleMarks, r.dismissPeriods,
 	}
 	for _, stage := range stages {
 		if err := stage(); err != nil {
@@ -214,11 +214,15 @@ func readTable(file []byte, o Options) (*Table, error) {
 	if err := r.checkTotals(all, timesOf(all)); err != nil {
 		return nil, err
 	}
+	used := r.usedRows(all)
 	if err := r.lengthen(all, times, needed); err != nil {
 		return nil, r.withUnplaced(r.withEmptyCells(all, err))
 	}
 	if err := r.combine(all, needed); err != nil {
 		return nil, r.withUnplaced(r.withEmptyCells(all, err))
+	}
+	if err := r.checkBareLengths(used); err != nil {
+		return nil, err
 	}
 	r.setPeriod()
 	r.recordLack(all)

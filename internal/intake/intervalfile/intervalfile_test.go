@@ -129,6 +129,9 @@ var exports = map[string]struct {
 		text: "start,end,import\n2026-01-31T00:00Z,00:14Z,5\n2026-01-31T00:14Z,00:14:59Z,1\n" +
 			"2026-01-31T00:15Z,00:29Z,7\n",
 		want: "01-31 00:00 6/0", remark: "1 of its 2"},
+	"lengths are numbers": {
+		text: "start,import,Duration (s),Resolution\n2026-01-31T00:00Z,2,900,15\n2026-01-31T00:15Z,1,300,5\n",
+		want: "01-31 00:00 2/0", remark: "1 of its 2"},
 	"power is weighted by its length": {
 		text:    "start,import (W),length\n2026-01-31T00:00Z,60,PT10M\n2026-01-31T00:10Z,1200,PT5M\n",
 		options: Options{Energy: "power"}, want: "01-31 00:00 110/0"},

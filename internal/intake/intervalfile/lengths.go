@@ -25,7 +25,7 @@ type shortRow struct {
 func (r *reader) claimedLength(t row, column int) lengthClaim {
 	for i := range t.Cells {
 		c := (column + i) % len(t.Cells)
-		if minutes := r.meaningAt(t, c).minutes; minutes != 0 {
+		if minutes := r.meaningAt(t, c).minutes; minutes != 0 && !r.columns[c].dismissed {
 			r.columns[c].use(roleLength)
 			return lengthClaim{minutes, c}
 		}
@@ -48,6 +48,9 @@ func (r *reader) lengthOf(t row, column int) (uint8, error) {
 	if claim.minutes == 0 {
 		return t.length, nil
 	}
+	if err := r.checkClaim(t, claim); err != nil {
+		return 0, err
+	}
 	isShort := claim.minutes < r.Minutes
 	untilEnd := int64(t.length)
 	matchesEnd := untilEnd == 0 || untilEnd == claim.minutes || untilEnd == claim.minutes-1 // as in 00:00-00:14
@@ -62,6 +65,29 @@ func (r *reader) lengthOf(t row, column int) (uint8, error) {
 		r.firstShort = &shortRow{r.describeClaim(t, claim), claim.minutes}
 	}
 	return uint8(claim.minutes), nil
+}
+
+// checkClaim fails if a cell's claim is not a number of minutes, or if a column of lengths with another heading
+// contradicts it. Columns with the same heading belong to different quantities.
+func (r *reader) checkClaim(t row, claim lengthClaim) error {
+	if claim.column < 0 {
+		return nil
+	}
+	if claim.minutes == oddLength || claim.minutes == calendarLength {
+		return ask("the table gives %.40q as the length of line %d, but a row must cover whole minutes, and at most "+
+			"the meter's %d: correct or delete the row, or give %s if the column is about something else",
+			t.cell(claim.column), t.Line, r.Minutes, r.ignoreColumn(claim.column))
+	}
+	for c := range t.Cells[:min(len(t.Cells), len(r.columns))] {
+		if !r.columns[c].hasLengths || r.columns[c].words == r.columns[claim.column].words {
+			continue
+		}
+		if minutes := r.meaningAt(t, c).minutes; minutes != 0 && minutes != claim.minutes {
+			return ask("%s and %s state different lengths for line %d: give --ignore-column for the one that is not "+
+				"the length of the row", r.name(claim.column), r.name(c), t.Line)
+		}
+	}
+	return nil
 }
 
 // mayHaveShortRows reports whether rows can be added up. A row's number and its register refer to a whole interval.

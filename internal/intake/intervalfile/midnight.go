@@ -20,11 +20,13 @@ type sequence struct {
 	disorder int           // steps against the prevailing direction
 	joins    int           // steps of at most one interval to or from 00:00
 	span     time.Duration // from the earliest time to the latest
+	uneven   bool          // the steps of at most one interval differ
 }
 
 // sequenceOf returns the order of the rows if shift is added to each 00:00.
 func (r *reader) sequenceOf(stamps []walltime.Stamp, order walltime.Order, shift time.Duration) (found sequence) {
 	var rises, falls int
+	var shortStep time.Duration
 	var previous, earliest, latest time.Time
 	for i, s := range stamps {
 		wall, _ := s.Wall(order) // place reports a wrong date
@@ -47,7 +49,12 @@ func (r *reader) sequenceOf(stamps []walltime.Stamp, order walltime.Order, shift
 		} else {
 			falls++
 		}
-		if (isMidnight(s) || isMidnight(stamps[i-1])) && step.Abs() <= r.length() {
+		if step.Abs() > r.length() {
+			continue
+		}
+		shortStep = cmp.Or(shortStep, step.Abs())
+		found.uneven = found.uneven || step.Abs() != shortStep
+		if isMidnight(s) || isMidnight(stamps[i-1]) {
 			found.joins++
 		}
 	}
@@ -77,7 +84,11 @@ func (r *reader) midnightCloses(stamps []walltime.Stamp, order walltime.Order) (
 	lone := opening.joins == 0 && !marksStart && r.Energy != readings && hasLaterDate(stamps, stamps[first], order)
 	// Sorting moves a 00:00 that closes its date to the top of that date. It then fits at least as well at the bottom,
 	// apart from rows that differ in length.
-	fitsAtBottom := closing.span > 0 && closing.span < opening.span+r.length()
+	var slack time.Duration
+	if opening.uneven || r.lengthsMayVary() {
+		slack = r.length() - time.Minute
+	}
+	fitsAtBottom := closing.span > 0 && closing.span <= opening.span+slack
 	times := cmp.Or(r.Times, r.statedTimes())
 	mayMarkEnd := (times == end || times == "") && r.Energy != readings
 	mayBeSorted := mayMarkEnd && stamps[first].Zone == nil && fitsAtBottom

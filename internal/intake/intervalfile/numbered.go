@@ -70,7 +70,7 @@ func (r *reader) checkNumberedLength(stamps []walltime.Stamp) error {
 // statesLength reports whether a title or a cell states the length of the rows, which lengthOf then compares.
 func (r *reader) statesLength() bool {
 	for c := range r.columns {
-		if r.meaningAt(r.body[0], c).minutes != 0 {
+		if minutes := r.meaningAt(r.body[0], c).minutes; minutes != 0 && minutes < minutesOfShortestDay {
 			return true
 		}
 	}

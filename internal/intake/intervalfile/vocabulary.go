@@ -3,6 +3,7 @@ package intervalfile
 import (
 	"regexp"
 	"strings"
+	"time"
 )
 
 // The patterns in this file match the results of fold. They cover English, Portuguese, Spanish, French, Italian,
@@ -74,6 +75,29 @@ var (
 	periodHeading = wholeText(`(?:settlement |trading )?(?:period[eo]?|interval+o?)(?: number)?|position`)
 	zoneHeading   = wholeText(`time ?zone|tz|tids[sz]one?|aikavyohyke|fuso orario`,
 		`zeitzone|tijdzone|fuso(?: horario)?|zona horaria|fuseau(?: horaire)?`)
+)
+
+// Lengths of rows.
+const (
+	lengthWords = `duration|length|resolution|granularity|duracao|duracion|duree|durata|dauer|duur|varighe[dt]|` +
+		`varaktighet|kesto|resolucao|resolucion|risoluzione|aufloe?sung|resolutie|[ou]pp?losning|resoluutio|` +
+		`interval+(?:lae?nge|lengte|dauer|duur)|messperiode`
+	rowWords = `interval+[eo]?|(?:time )?period[eo]?|read(?:ing)?|measurement|sampl(?:e|ing)|time|row`
+)
+
+var (
+	// lengthHeading matches headings such as "Interval length (min)". One of the groups has the remaining words, which
+	// may be a unit. "Interval" alone, or with hours, may number the rows.
+	lengthHeading = wholeText(`(?:(?:`+rowWords+`) ?)?(?:`+lengthWords+`)`+
+		`(?: (?:of|of the|d[eo]|del|dell|de l) (?:`+rowWords+`))?(?: (?:in |e[mn] |i )?(.+))?`,
+		`interval+[eo]? (?:in |e[mn] |i )?(s|se[ckg]\w*|min\w*)`)
+	timeUnits = map[time.Duration]*regexp.Regexp{
+		time.Millisecond: wholeText(`ms|msec|millis(?:econds?)?`),
+		time.Second:      wholeText(`s|se[ckg]s?|se[ckg][ou]nd\w*|sekuntia`),
+		time.Minute:      wholeText(`m|mins?|minuu?t\w*|mm ss`),
+		time.Hour:        wholeText(`h|hrs?|hours?|horas?|heures?|or[ae]|std|stunden?|uur|timer?|timmar|hh? mm(?: ss)?`),
+		day:              wholeText(`d|days?`),
+	}
 )
 
 func anyWord(alternatives ...string) *regexp.Regexp {

@@ -1,0 +1,192 @@
+package intervalfile
+
+import (
+	"cmp"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// This file finds the columns that state the lengths of rows, and reads their cells.
+
+// Lengths that have no number of minutes. Both are refused as the length of a row.
+const (
+	oddLength      = -1            // not a positive number of whole minutes
+	calendarLength = math.MaxInt32 // weeks, months or years
+)
+
+const minutesOfShortestDay = 23 * 60
+
+var (
+	// lengthCell matches a length such as "15 min" or PT1H30M. The groups are minutes, or else the days, hours, minutes
+	// and seconds of ISO 8601.
+	lengthCell = regexp.MustCompile(`(?i)^(?:(?:PT)?(\d{1,4}) ?(?:m|min|mins|minutes)|P(\d{1,3})D|` +
+		`PT(?:(\d\d?)H)?(?:(\d{1,4})M)?(?:(\d{1,5})S)?)$`)
+	calendarCell = regexp.MustCompile(`^P[1-9]\d?[WMY]$`)
+
+	// These match lengths only in a column of lengths.
+	numberCell = regexp.MustCompile(`^([-+]?\d{0,9}[.,]?\d{1,20}) ?(\pL*)\.?$`)
+	clockCell  = regexp.MustCompile(`^(\d\d?):(\d\d)(?::(\d\d))?$`)
+)
+
+// minutesIn returns the length that a cell states in any column, or 0.
+func minutesIn(cell string) int64 {
+	if calendarCell.MatchString(cell) {
+		return calendarLength
+	}
+	m := lengthCell.FindStringSubmatch(cell)
+	if m == nil || isZero(cell) {
+		return 0
+	}
+	hours := 24*digitsValue(m[2]) + digitsValue(m[3])
+	minutes := 60*hours + digitsValue(m[1]+m[4])
+	return wholeMinutes(float64(60*minutes+digitsValue(m[5])), time.Second)
+}
+
+// wholeMinutes converts a length, or returns oddLength. It allows for a last second, and for hours with two decimals.
+func wholeMinutes(number float64, unit time.Duration) int64 {
+	seconds := number * unit.Seconds()
+	minutes := math.Round(seconds / 60)
+	tolerance := max(1, unit.Seconds()/200)
+	if minutes < 1 || math.Abs(seconds-60*minutes) > tolerance {
+		return oddLength
+	}
+	return int64(min(minutes, calendarLength))
+}
+
+// timeUnitOf returns the unit of time that folded words name, or 0.
+func timeUnitOf(words string) time.Duration {
+	for unit, pattern := range timeUnits {
+		if pattern.MatchString(words) {
+			return unit
+		}
+	}
+	return 0
+}
+
+// splitLength returns the number in a cell of a column of lengths, and its unit if the cell has one. 00:15 is a
+// quarter, of an hour or of a minute.
+func splitLength(cell string) (number float64, unit time.Duration, ok bool) {
+	if m := clockCell.FindStringSubmatch(cell); m != nil {
+		sixtieths := float64(60*digitsValue(m[1]) + digitsValue(m[2]))
+		if m[3] == "" {
+			return sixtieths / 60, 0, true
+		}
+		return 60*sixtieths + float64(digitsValue(m[3])), time.Second, true
+	}
+	m := numberCell.FindStringSubmatch(cell)
+	if m == nil {
+		return 0, 0, false
+	}
+	number, err := strconv.ParseFloat(strings.Replace(m[1], ",", ".", 1), 64)
+	if m[2] == "" {
+		return number, 0, err == nil
+	}
+	unit = timeUnitOf(fold(m[2]))
+	return number, unit, err == nil && unit != 0
+}
+
+// minutesOf returns the length that a cell of the column states, or 0. A number without a unit states none.
+func (col *column) minutesOf(cell string) int64 {
+	if minutes := minutesIn(cell); minutes != 0 || !col.hasLengths {
+		return minutes
+	}
+	number, unit, ok := splitLength(cell)
+	if unit = cmp.Or(unit, col.timeUnit); !ok || unit == 0 {
+		return 0
+	}
+	return wholeMinutes(number, unit)
+}
+
+// findLengthColumns finds the columns whose headings announce lengths. Readings need none, because each applies at its
+// time.
+func (r *reader) findLengthColumns() error {
+	found := 0
+	for c := range r.columns {
+		col := &r.columns[c]
+		m := lengthHeading.FindStringSubmatch(col.words)
+		if m == nil || col.silent || col.ignored || col.unit != "" || r.Energy == readings {
+			continue
+		}
+		unitWords := m[1] + m[2]
+		col.timeUnit = timeUnitOf(unitWords)
+		namesOtherThing := unitWords != "" && col.timeUnit == 0
+		col.hasLengths = !namesOtherThing && slices.ContainsFunc(col.texts, func(cell string) bool {
+			return !isZero(cell)
+		})
+		if col.hasLengths {
+			col.use(roleLength)
+			found++
+		}
+	}
+	if found > maxSeries {
+		return ask("more than %d columns state lengths: give --ignore-column for those of other quantities", maxSeries)
+	}
+	return nil
+}
+
+// dismissPeriods finds the columns that state the period of the document, such as P1D, and not that of a row. Every
+// chosen row has a day or more there, although the times show that the rows are short.
+func (r *reader) dismissPeriods() error {
+	if !r.timesShowShortRows() {
+		return nil
+	}
+	periods := make([]int, len(r.columns))
+	for c := range periods {
+		periods[c] = c
+	}
+	for _, t := range r.body {
+		if len(periods) > 0 && r.isChosen(t) {
+			periods = slices.DeleteFunc(periods, func(c int) bool {
+				return r.meaningAt(t, c).minutes < minutesOfShortestDay
+			})
+		}
+	}
+	for _, c := range periods {
+		r.dismissLengths(c)
+	}
+	return nil
+}
+
+// dismissLengths records that a column is not about the lengths of rows.
+func (r *reader) dismissLengths(c int) {
+	col := &r.columns[c]
+	col.hasLengths = false
+	col.dismissed = true
+	if col.role == roleLength {
+		col.role = ""
+	}
+}
+
+func (r *reader) isChosen(t row) bool {
+	return slices.ContainsFunc(r.sources, func(s source) bool { return s.selects(t) })
+}
+
+// timesShowShortRows reports whether the rows state their ends, or a chosen row is within one interval of the next.
+func (r *reader) timesShowShortRows() bool {
+	if r.hasEnd {
+		return true
+	}
+	var previous time.Time
+	for _, t := range r.body {
+		if !r.isChosen(t) {
+			continue
+		}
+		if step := t.instants[0].Sub(previous).Abs(); step > 0 && step <= r.length() {
+			return true
+		}
+		previous = t.instants[0]
+	}
+	return false
+}
+
+// lengthsMayVary reports whether a column states lengths, and has several.
+func (r *reader) lengthsMayVary() bool {
+	return slices.ContainsFunc(r.columns, func(col column) bool {
+		isLength := func(cell string) bool { return minutesIn(cell) != 0 }
+		return len(col.texts) > 1 && (col.hasLengths || slices.ContainsFunc(col.texts, isLength))
+	})
+}
