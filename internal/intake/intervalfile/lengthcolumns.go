@@ -21,8 +21,8 @@ const (
 const minutesOfShortestDay = 23 * 60
 
 var (
-	// lengthCell matches a length such as "15 min" or PT1H30M. The groups are minutes, or else the days, hours, minutes
-	// and seconds of ISO 8601.
+	// lengthCell matches a length such as "15 min" or PT1H30M. The groups are minutes, or else the days, hours,
+	// minutes and seconds of ISO 8601.
 	lengthCell = regexp.MustCompile(`(?i)^(?:(?:PT)?(\d{1,4}) ?(?:m|min|mins|minutes)|P(\d{1,3})D|` +
 		`PT(?:(\d\d?)H)?(?:(\d{1,4})M)?(?:(\d{1,5})S)?)$`)
 	calendarCell = regexp.MustCompile(`^P[1-9]\d?[WMY]$`)
@@ -101,22 +101,45 @@ func (col *column) minutesOf(cell string) int64 {
 	return wholeMinutes(number, unit)
 }
 
+// announcesLengths reports whether folded words are a heading or a label of lengths, and returns their unit or 0.
+func announcesLengths(words string) (unit time.Duration, ok bool) {
+	m := lengthHeading.FindStringSubmatch(words)
+	if m == nil {
+		return 0, false
+	}
+	rest := m[1] + m[2]
+	unit = timeUnitOf(rest)
+	return unit, rest == "" || unit != 0
+}
+
+// labelledLength returns the minutes in a field of note i such as "Resolution: PT5M", or 0. More than an hour is the
+// period of the document.
+func (r *reader) labelledLength(i int) int64 {
+	for _, f := range r.notes.fieldsOf(i) {
+		unit, announces := announcesLengths(f.label)
+		if !announces {
+			continue
+		}
+		col := column{hasLengths: true, timeUnit: unit}
+		if minutes := col.minutesOf(f.value); minutes >= 1 && minutes <= 60 {
+			return minutes
+		}
+	}
+	return 0
+}
+
 // findLengthColumns finds the columns whose headings announce lengths. Readings need none, because each applies at its
 // time.
 func (r *reader) findLengthColumns() error {
 	found := 0
 	for c := range r.columns {
 		col := &r.columns[c]
-		m := lengthHeading.FindStringSubmatch(col.words)
-		if m == nil || col.silent || col.ignored || col.unit != "" || r.Energy == readings {
+		unit, announces := announcesLengths(col.words)
+		if !announces || col.silent || col.ignored || col.unit != "" || r.Energy == readings {
 			continue
 		}
-		unitWords := m[1] + m[2]
-		col.timeUnit = timeUnitOf(unitWords)
-		namesOtherThing := unitWords != "" && col.timeUnit == 0
-		col.hasLengths = !namesOtherThing && slices.ContainsFunc(col.texts, func(cell string) bool {
-			return !isZero(cell)
-		})
+		col.timeUnit = unit
+		col.hasLengths = slices.ContainsFunc(col.texts, func(cell string) bool { return !isZero(cell) })
 		if col.hasLengths {
 			col.use(roleLength)
 			found++

@@ -83,9 +83,12 @@ func (r *reader) readNotes() error {
 	for i, n := range r.notes {
 		r.readNoteUnits(i)
 		if m := saysLength.FindStringSubmatch(n.text); m != nil && n.kind == titleNote {
-			r.lengthNote = n
-			r.statedMinutes = digitsValue(m[1])
-			n.use = roleLength
+			r.setLengthNote(n, digitsValue(m[1]))
+		}
+		if n.kind == titleNote && r.lengthNote != n && r.Energy != readings {
+			if minutes := r.labelledLength(i); minutes != 0 {
+				r.setLengthNote(n, minutes)
+			}
 		}
 		if !hasDigit(n.text) && aboutTimes.MatchString(fold(n.text)) {
 			r.timesNote = n
@@ -95,6 +98,12 @@ func (r *reader) readNotes() error {
 		}
 	}
 	return nil
+}
+
+func (r *reader) setLengthNote(n *note, minutes int64) {
+	r.lengthNote = n
+	r.statedMinutes = minutes
+	n.use = roleLength
 }
 
 // readNoteUnits records the units that note i declares, as in "Unit: kWh", or mentions, as in "Load profile (kW)".

@@ -86,8 +86,8 @@ const (
 )
 
 var (
-	// lengthHeading matches headings such as "Interval length (min)". One of the groups has the remaining words, which
-	// may be a unit. "Interval" alone, or with hours, may number the rows.
+	// lengthHeading matches headings such as "Interval length (min)". One of the groups has the remaining words,
+	// which may be a unit. "Interval" alone, or with hours, may number the rows.
 	lengthHeading = wholeText(`(?:(?:`+rowWords+`) ?)?(?:`+lengthWords+`)`+
 		`(?: (?:of|of the|d[eo]|del|dell|de l) (?:`+rowWords+`))?(?: (?:in |e[mn] |i )?(.+))?`,
 		`interval+[eo]? (?:in |e[mn] |i )?(s|se[ckg]\w*|min\w*)`)
@@ -95,8 +95,9 @@ var (
 		time.Millisecond: wholeText(`ms|msec|millis(?:econds?)?`),
 		time.Second:      wholeText(`s|se[ckg]s?|se[ckg][ou]nd\w*|sekuntia`),
 		time.Minute:      wholeText(`m|mins?|minuu?t\w*|mm ss`),
-		time.Hour:        wholeText(`h|hrs?|hours?|horas?|heures?|or[ae]|std|stunden?|uur|timer?|timmar|hh? mm(?: ss)?`),
 		day:              wholeText(`d|days?`),
+		time.Hour: wholeText(`h|hrs?|hours?|horas?|heures?|or[ae]|std|stunden?|uur|timer?|timmar`,
+			`hh? mm(?: ss)?`),
 	}
 )
 
