@@ -60,9 +60,9 @@ func CutFooter(rows []Row, foreign func(Row) bool) (body []Row, remarks []string
 
 // cutSettings moves the settings that oscilloscopes write beside their numbers to t.notes. A setting is a label with
 // the cells after it, in columns that the last row leaves empty.
-func (t *table) cutSettings() {
+func (t *table) cutSettings() error {
 	if len(t.rows) == 0 || !t.rows[len(t.rows)-1].numeric(2) {
-		return
+		return nil
 	}
 	last, before := t.rows[len(t.rows)-1], len(t.notes)
 rows:
@@ -77,6 +77,10 @@ rows:
 				last.cell(c-1) == "" {
 				continue
 			}
+			if len(t.notes)-before == t.MaxRows+maxHead {
+				return &Error{Line: r.Line, Reason: fmt.Sprintf("more than %d texts are beside the numbers: "+
+					"delete their columns", t.MaxRows+maxHead)}
+			}
 			end := c
 			for r.cell(end) != "" && last.cell(end) == "" {
 				end++
@@ -90,4 +94,5 @@ rows:
 		t.remarks = append(t.remarks, fmt.Sprintf("the texts beside the numbers, from line %d on, are not samples",
 			t.notes[before].Line))
 	}
+	return nil
 }

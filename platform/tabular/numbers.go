@@ -62,7 +62,9 @@ func ReadNumbers(text string, o Options) (*Numbers, error) {
 	all := t.rows
 	t.rows, t.remarks = CutFooter(all, t.isComment)
 	t.notes = slices.Clone(all[len(t.rows):])
-	t.cutSettings()
+	if err := t.cutSettings(); err != nil {
+		return nil, err
+	}
 	if err := t.cutHead(); err != nil {
 		return nil, err
 	}

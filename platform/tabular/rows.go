@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-
-	"github.com/lacre-metrology/lacre/internal/formats/filelimit"
 )
 
 // maxRowBytes limits a row whose quoted cells span several lines.
@@ -24,12 +22,9 @@ type splitter struct {
 	// numbers is set for a table of numbers. Lines that begin with # then become rows that are marked as comments, and
 	// quotes in them are not interpreted.
 	numbers bool
-
-	cells, allowedCells int // kept so far, and in all
 }
 
 func (s *splitter) split(text string) ([]Row, error) {
-	s.allowedCells = filelimit.TableCells(len(text))
 	var aside []Row
 	if s.numbers && strings.Contains(text, "#") {
 		var err error
@@ -67,9 +62,7 @@ func (s *splitter) split(text string) ([]Row, error) {
 		for len(aside) > 0 && aside[0].Line < r.Line {
 			rows, aside = append(rows, aside[0]), aside[1:]
 		}
-		if rows, err = s.keep(rows, r); err != nil {
-			return nil, err
-		}
+		rows = keep(rows, r)
 		if len(rows) > s.maxRows+s.spareRows {
 			return nil, tooManyRows(r.Line, s.maxRows)
 		}
@@ -101,24 +94,20 @@ func readRow(in *csv.Reader) (Row, error) {
 	return Row{Line: line, Cells: cells}, nil
 }
 
-// keep appends a copy of r to rows, and counts its cells. Spreadsheets pad every row with empty cells, so below the
-// titles and headers, which callers see as they are, the copy ends with the last filled cell.
-func (s *splitter) keep(rows []Row, r Row) ([]Row, error) {
+// keep appends a copy of r to rows. Spreadsheets pad every row with empty cells, so below the titles and headers,
+// which callers see as they are, the copy ends with the last filled cell.
+func keep(rows []Row, r Row) []Row {
 	if len(rows) >= maxHead {
 		r.Cells = r.Cells[:max(r.width(), 1)]
 	}
-	s.cells += len(r.Cells)
-	if s.cells > s.allowedCells {
-		return nil, &Error{Line: r.Line, Reason: fmt.Sprintf("the table has more than %d cells, too many for its size: "+
-			"delete the unused columns", s.allowedCells)}
-	}
 	r.Cells = slices.Clone(r.Cells)
-	return append(rows, r), nil
+	return append(rows, r)
 }
 
 // setAside replaces the lines that begin with # by empty lines, and returns them as rows.
 func (s *splitter) setAside(text string) (_ string, comments []Row, err error) {
 	var rest strings.Builder
+	var cells []string // reused, because keep copies it
 	number := 0
 	for line := range strings.Lines(text) {
 		number++
@@ -130,16 +119,15 @@ func (s *splitter) setAside(text string) (_ string, comments []Row, err error) {
 			return "", nil, &Error{Line: number, Reason: fmt.Sprintf("more than %d comments", s.maxRows)}
 		}
 		rest.WriteByte('\n')
-		cells := strings.Split(strings.TrimSpace(line), string(s.separator))
+		parts := strings.SplitSeq(strings.TrimSpace(line), string(s.separator))
 		if s.separator == ' ' {
-			cells = strings.Fields(line)
+			parts = strings.FieldsSeq(line)
 		}
-		for i, cell := range cells {
-			cells[i] = strings.TrimSpace(cell)
+		cells = cells[:0]
+		for cell := range parts {
+			cells = append(cells, strings.TrimSpace(cell))
 		}
-		if comments, err = s.keep(comments, Row{Line: number, Cells: cells, comment: true}); err != nil {
-			return "", nil, err
-		}
+		comments = keep(comments, Row{Line: number, Cells: cells, comment: true})
 	}
 	return rest.String(), comments, nil
 }
@@ -164,8 +152,8 @@ func countRows(text string, maxRows, spareRows int) (rows int, err error) {
 			return 0, tooManyRows(start, maxRows)
 		}
 		if rowBytes += len(line); rowBytes > maxRowBytes {
-			return 0, &Error{Line: start, Reason: fmt.Sprintf("a quotation mark opens a cell, and the row does not end "+
-				"within %d bytes; remove the mark, or write two inside a quoted cell", maxRowBytes)}
+			return 0, &Error{Line: start, Reason: fmt.Sprintf("a quotation mark is not closed within %d bytes; "+
+				"remove it, or quote the cell and double the mark", maxRowBytes)}
 		}
 		if strings.Count(line, `"`)%2 == 1 {
 			quoted = !quoted

@@ -10,7 +10,7 @@
 //   - No row among the numbers is skipped. The reader sets aside only rows above the first row of numbers,
 //     comments, settings beside the numbers, and a footer. It reports the last two.
 //   - Every error names the line and, where applicable, the column and the cell.
-//   - Time and memory grow with the text. Its lines, rows and cells are limited while it is read.
+//   - Time and memory grow with the text. Its lines, its rows and the cells of a row are limited while it is read.
 package tabular
 
 import (

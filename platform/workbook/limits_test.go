@@ -8,6 +8,15 @@ import (
 	"github.com/lacre-metrology/lacre/internal/testing/testmemory"
 )
 
+// numberedRows formats each row number up to n.
+func numberedRows(n int, format string) string {
+	var rows strings.Builder
+	for i := range n {
+		fmt.Fprintf(&rows, format, i+1)
+	}
+	return rows.String()
+}
+
 func TestAWorkbookCostsWhatItsSizeSuggests(t *testing.T) {
 	ods := func(rows string) map[string]string { return map[string]string{"content.xml": string(openSheet(rows))} }
 	edited := func(rows, part, old, replacement string) map[string]string {
@@ -35,6 +44,8 @@ func TestAWorkbookCostsWhatItsSizeSuggests(t *testing.T) {
 		want  string
 	}{
 		{"a large sheet with a note in each row", sharing(long[:300], strings.Repeat(ordinary, 30_000)), ""},
+		{"a sparse sheet", sheetML(numberedRows(25_000,
+			`<row r="%[1]d"><c r="A%[1]d"><v>%[1]d</v></c><c r="AX%[1]d" t="s"><v>0</v></c></row>`)), ""},
 		{"repeated rows", ods(`<table-row number-rows-repeated="9999"><c><p>` + long + `</p></c></table-row>`), repeated},
 		{"repeated columns", ods(`<table-row><c number-columns-repeated="999"><p>` + long + `</p></c></table-row>`),
 			repeated},

@@ -97,6 +97,9 @@ func manySessions() string {
 	return strings.Repeat(string(session), 100)
 }
 
+// sparse separates the first and the last of 50 columns.
+var sparse = strings.Repeat(",", 49)
+
 var readers = []reader{
 	{name: "recording", large: func() string { return "a,b\n" + strings.Repeat("1.5,2.5\n-3.5,0.25\n", 50_000) },
 		read: fromPath(func(path string) (*meter.Recording, error) {
@@ -112,7 +115,7 @@ var readers = []reader{
 			_, _, err := batch.ReadTable(path, "")
 			return err
 		}},
-	{name: "reference values", large: numbered("counter,reference\n", "%d,81.5\n", 50_000),
+	{name: "reference values", large: numbered("counter"+sparse+"reference\n", "%d"+sparse+"81.5\n", 99_000),
 		read: fromBytes(func(b []byte) (*comparison.Table, error) { return comparison.ReadTable("table", b, "") })},
 	{name: "intervals", large: aYearOfIntervals, read: fromBytes(func(b []byte) (*intervalfile.Table, error) {
 		return intervalfile.Read(b, intervalfile.Options{Minutes: 15, Constant: 1000})
@@ -176,11 +179,7 @@ func TestLargeFilesAreRead(t *testing.T) {
 		if r.large == nil {
 			continue
 		}
-		t.Run(r.name, func(t *testing.T) {
-			content := []byte(r.large())
-			path := write(t, content)
-			testmemory.Check(t, len(content), "", func() error { return r.read(path) })
-		})
+		t.Run(r.name, func(t *testing.T) { checkRead(t, []byte(r.large()), r.read) })
 	}
 }
 

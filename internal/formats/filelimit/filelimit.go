@@ -7,11 +7,8 @@
 package filelimit
 
 const (
-	freeTableCells    = 2 << 20
-	bytesPerTableCell = 3
-
-	freeSheetCells    = 512 << 10
-	bytesPerSheetCell = 4
+	freeSheetCells    = 1 << 20
+	bytesPerSheetCell = 2
 
 	freeTextBytes    = 16 << 20
 	textBytesPerByte = 4
@@ -22,9 +19,6 @@ const (
 	freeYAMLItems    = 100_000
 	bytesPerYAMLItem = 16
 )
-
-// TableCells returns how many cells a table in a text of the given size may have.
-func TableCells(sizeBytes int) int { return freeTableCells + sizeBytes/bytesPerTableCell }
 
 // SheetCells returns how many cells a workbook may have after the given number of unpacked bytes.
 func SheetCells(sizeBytes int) int { return freeSheetCells + sizeBytes/bytesPerSheetCell }

@@ -33,7 +33,7 @@ const (
 
 	// A table may have freeValues chosen cells, and one more for each bytesPerValue bytes.
 	freeValues    = 1_000_000
-	bytesPerValue = 6
+	bytesPerValue = 4
 )
 
 // Options are the meter's parameters and the user's answers. An empty answer leaves the matter to the table.

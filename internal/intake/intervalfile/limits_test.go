@@ -1,6 +1,7 @@
 package intervalfile
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -32,7 +33,7 @@ func TestATableCostsWhatItsSizeSuggests(t *testing.T) {
 	}{
 		"many rows":     {text: minutes("start,import,length", tenYearsOfQuarterHours, ",7,PT1M", ",3,PT1M")},
 		"too many rows": {text: minutes("start,import", maxRows+1, ",7", ",3"), want: "more than 600000 rows"},
-		"too many values": {text: minutes(wide, 20_000, ones, ones), options: Options{Columns: columns("*")},
+		"too many values": {text: minutes(wide, 25_000, ones, ones), options: Options{Columns: columns("*")},
 			want: "the chosen columns have more than"},
 		"too many comments": {text: head + first + strings.Repeat("#\n", 500_000), want: "more than 10000 titles"},
 	} {
@@ -42,6 +43,14 @@ func TestATableCostsWhatItsSizeSuggests(t *testing.T) {
 				return err
 			})
 		})
+	}
+}
+
+func TestTheLongestTableMayHaveEightTariffsThatTakeTurns(t *testing.T) {
+	const line = "2026-01-01 00:00,7,,,,,,,\n"
+	r := reader{sources: slices.Repeat([]source{{where: -1}}, 8), body: make([]row, maxRows)}
+	if err := r.checkDensity(maxRows * len(line)); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/approval"
-	"github.com/lacre-metrology/lacre/platform/workbook"
 )
 
 // The headings that are recognised without an option, in the form that fold returns.
@@ -68,8 +67,8 @@ func (c column) is(option string) bool {
 }
 
 func columnsOf(r row) []column {
-	columns := make([]column, len(r.cells))
-	for i, cell := range r.cells {
+	columns := make([]column, r.width())
+	for i, cell := range r.all {
 		c := column{index: i, heading: cell.Text, name: cell.Text}
 		if part := coverage.FindStringSubmatch(c.name); part != nil {
 			c.k, c.name = part[1]+part[2], tidy(coverage.ReplaceAllString(c.name, ""))
@@ -94,7 +93,12 @@ type layout struct {
 }
 
 func hasNumber(r row) bool {
-	return slices.ContainsFunc(r.cells, func(c workbook.Cell) bool { return numeric.MatchString(c.Text) })
+	for _, c := range r.all {
+		if numeric.MatchString(c.Text) {
+			return true
+		}
+	}
+	return false
 }
 
 // header returns the index of the header row, or -1. It is the first row that names a key column and has no number.
@@ -113,7 +117,7 @@ func (t *Table) header(isKey func(column) bool) int {
 		if first < 0 || first == i-1 {
 			first = i
 		}
-		if i+1 < len(t.rows) && len(t.rows[i+1].cells) == len(columns) && hasNumber(t.rows[i+1]) && len(columns) > 2 {
+		if i+1 < len(t.rows) && t.rows[i+1].width() == len(columns) && hasNumber(t.rows[i+1]) && len(columns) > 2 {
 			break
 		}
 	}
@@ -157,11 +161,11 @@ func (t *Table) layout(o *Options, ways ...Pairing) (*layout, error) {
 	}
 	var faults FaultsError
 	for _, r := range rest {
-		if len(r.cells) > len(l.columns) {
-			faults.add(r, len(r.cells)-1, fmt.Errorf("the cell has no heading in line %d: name its column or, if numbers "+
+		if r.width() > len(l.columns) {
+			faults.add(r, r.width()-1, fmt.Errorf("the cell has no heading in line %d: name its column or, if numbers "+
 				"have decimal commas, separate the columns with semicolons", l.line))
 		}
-		if !slices.Equal(r.cells, t.rows[at].cells) { // printed tables repeat their header
+		if !r.equal(t.rows[at]) { // printed tables repeat their header
 			l.body = append(l.body, r)
 		}
 	}
@@ -173,10 +177,10 @@ func (t *Table) layout(o *Options, ways ...Pairing) (*layout, error) {
 
 // takeUnits reads a row of units below the header, and reports whether r is one.
 func (l *layout) takeUnits(r row) bool {
-	if hasNumber(r) || strings.Trim(r.cell(l.key.index).Text, "-[]()") != "" || len(r.cells) > len(l.columns) {
+	if hasNumber(r) || strings.Trim(r.cell(l.key.index).Text, "-[]()") != "" || r.width() > len(l.columns) {
 		return false
 	}
-	for i, cell := range r.cells {
+	for i, cell := range r.all {
 		if unit := strings.Trim(cell.Text, "[]()"); unit != "-" && l.columns[i].unit == "" {
 			l.columns[i].unit = unit
 		}

@@ -47,21 +47,47 @@ type footnote struct {
 	remark string
 }
 
+// A row has either cells or, to save memory, only their plain texts.
 type row struct {
 	line  int
 	cells []workbook.Cell
+	plain []string
 }
 
+func (r row) width() int { return len(r.cells) + len(r.plain) }
+
 func (r row) cell(column int) workbook.Cell {
-	if column < 0 || column >= len(r.cells) {
+	switch {
+	case column < 0 || column >= r.width():
 		return workbook.Cell{}
+	case r.plain != nil:
+		return workbook.Cell{Text: r.plain[column]}
 	}
 	return r.cells[column]
 }
 
+// all yields each cell with its column.
+func (r row) all(yield func(int, workbook.Cell) bool) {
+	for column := range r.width() {
+		if !yield(column, r.cell(column)) {
+			return
+		}
+	}
+}
+
+// equal reports whether two rows have the same cells.
+func (r row) equal(other row) bool {
+	for column, c := range r.all {
+		if c != other.cell(column) {
+			return false
+		}
+	}
+	return r.width() == other.width()
+}
+
 // texts returns the row's cells as text. A cell without a value counts as a spreadsheet's error value.
 func (r row) texts() (texts []string) {
-	for _, c := range r.cells {
+	for _, c := range r.all {
 		if c.Text == "" && c.Fault != "" {
 			c.Text = "#N/A"
 		}
@@ -154,13 +180,25 @@ func (t *Table) readText(file []byte) error {
 	t.pointIsDecimal = !bytes.ContainsAny(text, ";\t|")
 	for at, r := range rows {
 		rows[at] = tabular.Row{} // so that a large table is not in memory twice
+		t.addText(r)
+	}
+	return nil
+}
+
+// addText is like add for a row of a text.
+func (t *Table) addText(r tabular.Row) {
+	if slices.ContainsFunc(r.Cells, func(c string) bool { return tabular.OneLine(c) != "" }) {
 		cells := make([]workbook.Cell, len(r.Cells))
 		for i, c := range r.Cells {
 			cells[i] = workbook.Cell{Text: c, Fault: tabular.OneLine(c)}
 		}
 		t.add(r.Line, cells)
+		return
 	}
-	return nil
+	for i, c := range r.Cells {
+		r.Cells[i] = tidy(c)
+	}
+	t.keep(row{line: r.Line, plain: r.Cells})
 }
 
 func (t *Table) readWorkbook(file []byte, wanted string) error {
@@ -206,7 +244,7 @@ func hasHeader(s workbook.Sheet) bool {
 	return t.header(func(c column) bool { return c.named(names...) }) >= 0
 }
 
-// add appends a row unless it is empty or a comment.
+// add tidies the cells of a row, and keeps it.
 func (t *Table) add(line int, cells []workbook.Cell) {
 	for i := range cells {
 		cells[i].Text = tidy(cells[i].Text)
@@ -214,8 +252,13 @@ func (t *Table) add(line int, cells []workbook.Cell) {
 	for len(cells) > 0 && cells[len(cells)-1].Text+cells[len(cells)-1].Fault == "" {
 		cells = cells[:len(cells)-1]
 	}
-	if len(cells) > 1 || len(cells) == 1 && !strings.HasPrefix(cells[0].Text, "#") {
-		t.rows = append(t.rows, row{line, cells})
+	t.keep(row{line: line, cells: cells})
+}
+
+// keep appends a row unless it is empty or a comment.
+func (t *Table) keep(r row) {
+	if r.width() > 1 || r.width() == 1 && !strings.HasPrefix(r.cell(0).Text, "#") {
+		t.rows = append(t.rows, r)
 	}
 }
 
