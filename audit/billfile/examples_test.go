@@ -19,6 +19,8 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testing/testmemory"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 // steady returns the table of some slots, each with an import of 1 Wh.
@@ -284,6 +286,24 @@ func TestRequestsThatGetNoFile(t *testing.T) {
 	newest := l.treeBefore(0)
 	radar := newest.withStanding(unzip(file.Content)).withRecords(newest.records("radar", 1, 1))
 	wantOutcome(t, must(l.verify(radar.withClaim("meter", "radar").zip())), billfile.Uncheckable)
+}
+
+func TestABillOfTenMonthsCostsWhatItsSizeSuggests(t *testing.T) {
+	testtier.Integration(t)
+	const billedSlots, sampleSlots = 304 * 96, 24
+	l := newLedger(t, state.RecordVersion)
+	for slot := 0; slot < billedSlots; slot += sampleSlots {
+		l.sendAll(steady(slot, slot+sampleSlots))
+	}
+	_, file := l.file(slots(0, billedSlots))
+	var v *billfile.Verified
+	testmemory.Check(t, len(file.Content), "", func() (err error) {
+		v, err = l.verify(file.Content)
+		return err
+	})
+	if v != nil {
+		wantOutcome(t, v, billfile.Complete)
+	}
 }
 
 // BenchmarkVerifyMonth verifies 31 days of quarter hours with random amounts, on a ledger without other samples.
