@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/internal/system/portable"
+	"github.com/lacre-metrology/lacre/internal/text/table"
 )
 
 // Writer writes rows. Flush writes any buffered data.
@@ -218,7 +219,9 @@ func (c *CSV) again(line []byte) (*Place, error) {
 		if n < len(leading) || !slices.Equal(cells[:len(leading)], leading) || !slices.Equal(cells[n:end], c.trailing) {
 			return nil, errors.New("it has different columns")
 		}
-		c.header = cells
+		for _, heading := range cells {
+			c.header = append(c.header, table.Guard(heading)) // earlier releases guarded fewer texts
+		}
 		return nil, nil
 	}
 	if len(cells) != len(c.header) {

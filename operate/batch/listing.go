@@ -1,10 +1,12 @@
 package batch
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/text/table"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 )
@@ -44,6 +46,28 @@ func listingColumns(wanted []string) []string {
 		return wanted
 	}
 	return slices.Concat([]string{"algorithm", "parameters"}, wanted)
+}
+
+// isExported reports whether the text of a cell is what remains of a recorded text after it was exported, as CSV or as
+// a workbook, and read again.
+func isExported(cell, recorded string) bool {
+	return cell == tidy(recorded) ||
+		cell == table.Unguard(tidy(table.Guard(recorded))) ||
+		cell == table.Unguard(tidy(table.Cell(recorded)))
+}
+
+// escapedCharacter matches what an export writes for a control character.
+var escapedCharacter = regexp.MustCompile(`\\u\{[0-9a-f]+\}`)
+
+// freeText returns a cell that is recorded as it is written. In a listing, it records a fault for an escaped character,
+// which may stand for that character or for itself.
+func (l *line) freeText(name string) string {
+	text := l.text(name)
+	if escaped := escapedCharacter.FindString(text); escaped != "" && l.listing {
+		l.fault(name, "%s is a control character that the list has escaped: remove it, or use a table with only the "+
+			"columns that you need", escaped)
+	}
+	return text
 }
 
 // expandParameters creates a cell for each item in a listing's "parameters" column, such as

@@ -289,7 +289,8 @@ func (d *Drafting) message(l *line, id string) (proto.Message, error) {
 }
 
 func (d *Drafting) verification(l *line) *recordv1.Verification {
-	v := &recordv1.Verification{Certificate: l.needs("certificate")}
+	l.needs("certificate")
+	v := &recordv1.Verification{Certificate: l.freeText("certificate")}
 	if l.has("report") && l.has("certificate") {
 		report, err := digest.ParseTyped(l.text("report"))
 		if err == nil {
@@ -327,8 +328,8 @@ var rate = approval.Field{Name: "rate", Unit: "Hz", Scale: -3}
 
 func (d *Drafting) registration(l *line, id string, place statement.Place) (proto.Message, error) {
 	faults := len(*l.faults)
-	m := statement.Meter{ID: id, Model: l.text("model"), TypeApproval: l.text("type-approval"), Seal: l.seal(),
-		NationalTable: l.text("table"), Site: &recordv1.Site{}, Verification: d.verification(l)}
+	m := statement.Meter{ID: id, Model: l.freeText("model"), TypeApproval: l.freeText("type-approval"),
+		Seal: l.seal(), NationalTable: l.text("table"), Site: &recordv1.Site{}, Verification: d.verification(l)}
 	l.site(m.Site)
 	m.SampleRateMillihertz = uint64(max(l.number("rate", rate), 0))
 	m.Channels = l.count("channels")
@@ -393,7 +394,7 @@ func public(key signature.Key) (crypto.PublicKey, error) {
 // site sets the fields of s that the line provides.
 func (l *line) site(s *recordv1.Site) {
 	if l.has("site") {
-		s.Name = l.text("site")
+		s.Name = l.freeText("site")
 	}
 	if l.has("latitude") {
 		s.LatitudeE7 = l.degrees("latitude", 90)

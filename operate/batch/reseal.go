@@ -83,6 +83,9 @@ func (d *Drafting) reverification(l *line, id string, place statement.Place) (*r
 	if err != nil {
 		return nil, err
 	}
+	if old, err := state.ParametersAt(meter, d.Now.UnixNano()); err == nil && l.listing && isExported(m.Seal, old.Seal) {
+		m.Seal = old.Seal // the cell was not edited
+	}
 	return m, d.Complete(meter, m)
 }
 

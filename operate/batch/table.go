@@ -486,7 +486,7 @@ var shortened = regexp.MustCompile(`^\d([.,]\d+)?E\+\d\d$`)
 // such cells.
 func (l *line) seal() string {
 	const name = "seal"
-	text := l.text(name)
+	text := l.freeText(name)
 	if m := rewritten.FindStringSubmatch(text); m != nil {
 		l.fault(name, "%q was reformatted as a quantity by the program that saved the table: write %s", text, m[1])
 	}
@@ -524,7 +524,7 @@ func (l *line) compare(m *ledgerv1.ListedMeter, change string) {
 		"module": m.GetModule(), "algorithm": fmt.Sprintf("%x", m.GetAlgorithm()), "model": m.GetModel(),
 		"parameters": strings.Join(values, "; ")} {
 		number, _ := record.SplitCertificate(has)
-		if c := l.cells[name]; c.unused && c.text != tidy(has) && c.text != tidy(number) {
+		if c := l.cells[name]; c.unused && !isExported(c.text, has) && !isExported(c.text, number) {
 			l.fault(name, "%.300q differs from the ledger's %.300q, and %q cannot record it: change it separately (a seal, "+
 				"site or parameter with \"parameters\"), or leave the column out with --ignore", c.text, has, change)
 		}

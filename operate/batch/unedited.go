@@ -20,7 +20,6 @@ import (
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/internal/objections/timeline"
-	"github.com/lacre-metrology/lacre/internal/text/table"
 	"github.com/lacre-metrology/lacre/operate/parameters"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
@@ -167,8 +166,7 @@ func (l *line) shows(name, exported string) bool {
 	if c.column == 0 || !slices.Contains(listed, name) && c.column != l.cells["parameters"].column {
 		return false
 	}
-	exported = table.Unguard(table.Cell(exported))
-	return c.text == tidy(exported) || c.text == asSpreadsheet(exported)
+	return isExported(c.text, exported) || c.text == asSpreadsheet(exported)
 }
 
 var plainNumber = regexp.MustCompile(`^0*(\d+)(?:\.(\d*?)0*)?$`)
