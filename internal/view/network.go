@@ -23,6 +23,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/internal/reading/failover"
 	"github.com/lacre-metrology/lacre/internal/reading/recoveries"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -116,7 +117,7 @@ func (n *Network) fetch(ctx context.Context, client ledgerv1.LedgerServiceClient
 	case errors.Is(err, governance.ErrGap):
 		return knowledge{}, fmt.Errorf("%w: %w", Behind("it lacks a configuration"), err)
 	case errors.Is(err, governance.ErrFork):
-		return knowledge{}, fmt.Errorf("%w: %w", ErrDropped, err)
+		return knowledge{}, fmt.Errorf("%w: %w", ErrDropped, escape.LaidOut(err)) // it shows two policies
 	case err != nil:
 		return knowledge{}, err
 	}

@@ -52,24 +52,27 @@ type RefusedError struct {
 	begun     bool // the check passed, but the ledger changed before submission
 }
 
-func (e *RefusedError) Error() string {
-	var b strings.Builder
+func (e *RefusedError) Error() string { return strings.Join(e.Lines(), "\n") }
+
+// Lines returns a heading, a line for each refused statement, and any advice.
+func (e *RefusedError) Lines() []string {
+	heading := fmt.Sprintf("the ledger would refuse %d of %d statements, and nothing was submitted:", len(e.Faults), e.Of)
+	if e.begun {
+		heading = fmt.Sprintf("%d of %d statements are on the ledger, %d refused and %d not submitted:",
+			e.Submitted, e.Of, len(e.Faults), e.Of-e.Submitted-len(e.Faults))
+	}
+	lines := []string{heading}
 	for _, f := range e.Faults[:min(len(e.Faults), maxFaults)] {
-		fmt.Fprintf(&b, "\n  statement %d, %s: %v", f.Number, f.Subject, f.Err)
+		lines = append(lines, fmt.Sprintf("  statement %d, %s: %v", f.Number, f.Subject, f.Err))
 	}
 	if more := len(e.Faults) - maxFaults; more > 0 {
-		fmt.Fprintf(&b, "\n  and %d more", more)
+		lines = append(lines, fmt.Sprintf("  and %d more", more))
 	}
-	if !e.begun {
-		return fmt.Sprintf("the ledger would refuse %d of %d statements, and nothing was submitted:%s",
-			len(e.Faults), e.Of, &b)
+	why := reason.Of(e)
+	if permanent := why == reason.Overlapping || why == reason.OutOfSequence; !e.begun || permanent {
+		return lines
 	}
-	text := fmt.Sprintf("%d of %d statements are on the ledger, %d refused and %d not submitted:%s",
-		e.Submitted, e.Of, len(e.Faults), e.Of-e.Submitted-len(e.Faults), &b)
-	if why := reason.Of(e); why == reason.Overlapping || why == reason.OutOfSequence { // these are permanent
-		return text
-	}
-	return text + "\nSubmit the same file again after you have fixed the cause; no statement is recorded twice"
+	return append(lines, "Submit the same file again after you have fixed the cause; no statement is recorded twice")
 }
 
 // Unwrap returns the error of each refused statement.

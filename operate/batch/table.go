@@ -32,20 +32,22 @@ const maxFaults = 1000
 // FaultsError lists what is wrong with a table.
 type FaultsError []*tabular.Error
 
-func (e FaultsError) Error() string {
-	var b strings.Builder
+func (e FaultsError) Error() string { return strings.Join(e.Lines(), "\n") }
+
+// Lines returns a heading, and a line for each fault.
+func (e FaultsError) Lines() []string {
+	heading := fmt.Sprintf("%d faults, so no statement was drafted:", len(e))
 	switch {
 	case len(e) > maxFaults:
-		fmt.Fprintf(&b, "more than %d faults, so no statement was drafted; the first are:", maxFaults)
+		heading = fmt.Sprintf("more than %d faults, so no statement was drafted; the first are:", maxFaults)
 	case len(e) == 1:
-		b.WriteString("1 fault, so no statement was drafted:")
-	default:
-		fmt.Fprintf(&b, "%d faults, so no statement was drafted:", len(e))
+		heading = "1 fault, so no statement was drafted:"
 	}
+	lines := []string{heading}
 	for _, fault := range e[:min(len(e), maxFaults)] {
-		fmt.Fprintf(&b, "\n  %v", fault)
+		lines = append(lines, "  "+fault.Error())
 	}
-	return b.String()
+	return lines
 }
 
 // quoted matches the text of a cell in a fault.

@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
@@ -29,7 +30,7 @@ type KeepError struct{ text string }
 
 func (e *KeepError) Error() string { return e.text }
 
-func keepError(format string, args ...any) error { return &KeepError{fmt.Sprintf(format, args...)} }
+func keepError(format string, args ...any) error { return &KeepError{escape.Sprintf(format, args...)} }
 
 // OtherNodesError reports that the nodes in force differ from the list that the operator checked.
 type OtherNodesError struct{ text string }
@@ -96,18 +97,19 @@ func (k Keeping) decide(list *history.Nodes, organisations []string, next *recor
 	case k.Own != "":
 		k.Nodes = append(slices.Clone(k.Nodes), ownOf(k.Own, may)...)
 		if len(k.Nodes) == 0 {
-			return keepError("--keep-own: %s has no TLS key for any of these nodes\n%s", k.Own, list)
+			return keepError("--keep-own: %s has no TLS key for any of these nodes\n%s", k.Own, escape.Report(list))
 		}
 	case len(k.Nodes) == 0:
 		return keepError("%s gets a new root key: choose which of its nodes to keep; the registrations of all others "+
 			"end\n%sCheck with the organisation which of them it runs. Then give --keep-node NODE for each node to "+
 			"keep,\n--keep-own to keep those whose keys are in the directory of --network,\n--keep-all %s to keep all %d, "+
 			"or --keep-none.",
-			strings.Join(organisations, ", "), list, fingerprint, len(may))
+			strings.Join(organisations, ", "), escape.Report(list), fingerprint, len(may))
 	}
 	for _, id := range k.Nodes {
 		if !slices.ContainsFunc(may, func(n history.Node) bool { return n.ID == id }) {
-			return keepError("--keep-node %s: %s has no such node in force\n%s", id, strings.Join(organisations, ", "), list)
+			return keepError("--keep-node %s: %s has no such node in force\n%s", id, strings.Join(organisations, ", "),
+				escape.Report(list))
 		}
 	}
 	next.KeptNodes = slices.DeleteFunc(all, func(n *recordv1.KeptNode) bool {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit/feeder"
 	"github.com/lacre-metrology/lacre/core/witness"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/platform/bucket"
 	"github.com/lacre-metrology/lacre/platform/cause"
 	"github.com/lacre-metrology/lacre/platform/config"
@@ -81,7 +82,7 @@ var lineOf = regexp.MustCompile(`^line (\d+): `)
 // split converts each line of a joined error into a Problem.
 func split(err error) []Problem {
 	var problems []Problem
-	for _, text := range strings.Split(err.Error(), "\n") {
+	for _, text := range strings.Split(escape.Error(err), "\n") {
 		p := Problem{Text: text}
 		if m := lineOf.FindStringSubmatch(text); m != nil {
 			p.Line, _ = strconv.Atoi(m[1]) // the expression matches only digits

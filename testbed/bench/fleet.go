@@ -13,6 +13,7 @@ import (
 
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/system/supervisor"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
@@ -92,8 +93,8 @@ func (f *fleet) spawn(program string, node devnet.Node) (_ *process, err error) 
 	}
 	p.Process, err = f.starter.Spawn(command, log, func(state *os.ProcessState) {
 		if !p.asked.Load() {
-			f.fail(fmt.Errorf("node %s (%s) ended unexpectedly (%v); its log ends with\n%s", node.ID, p.program, state,
-				supervisor.Tail(log, 5)))
+			f.fail(escape.LaidOut(fmt.Errorf("node %s (%s) ended unexpectedly (%v); its log ends with\n%s", node.ID,
+				p.program, state, supervisor.Tail(log, 5))))
 		}
 	})
 	if err == nil {

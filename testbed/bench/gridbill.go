@@ -7,6 +7,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/audit/bills"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/change"
 )
 
@@ -48,8 +49,8 @@ func (h *households) check(i int, b *bills.Bill) (int64, error) {
 		return 0, fmt.Errorf("bill %d is for meter %s, want %s", i+1, b.Meter, householdID(i))
 	}
 	if !b.Complete || b.Windows != quarterHoursPerDay || len(b.Registers) != 2 {
-		return 0, fmt.Errorf("meter %s: want a complete bill of %d intervals and two registers, got\n%v", b.Meter,
-			quarterHoursPerDay, b)
+		return 0, escape.LaidOut(fmt.Errorf("meter %s: want a complete bill of %d intervals and two registers, got\n%v",
+			b.Meter, quarterHoursPerDay, b))
 	}
 	for direction, counted := range h.counted(i) {
 		if r := b.Registers[direction]; r.Amount != counted || r.Unit != "Wh" || r.Scale != -3 {

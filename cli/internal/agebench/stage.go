@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/internal/system/supervisor"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 	"github.com/lacre-metrology/lacre/testbed/relay"
@@ -116,7 +117,7 @@ func (s *stage) start(ctx context.Context, node devnet.Node) (ready func() error
 	s.nodes = append(s.nodes, func() error {
 		p.Signal(syscall.SIGTERM)
 		if err := p.Wait(); err != nil {
-			return fmt.Errorf("node %s: %w; its log ends with\n%s", node.ID, err, supervisor.Tail(log, 5))
+			return escape.LaidOut(fmt.Errorf("node %s: %w; its log ends with\n%s", node.ID, err, supervisor.Tail(log, 5)))
 		}
 		return nil
 	})

@@ -286,7 +286,7 @@ func followReplicas(ctx context.Context, a *base.App, r *monitorRun, m *monitor.
 		}
 		cause := causeOf(failed)
 		if failed != nil && cause != said {
-			a.Say("cannot read the ledger: %s; trying again every %s", cause, r.every)
+			a.Say("cannot read the ledger: %v; trying again every %s", escape.LaidOut(errors.New(cause)), r.every)
 		}
 		said = cause
 		if sleep.For(ctx, r.every) != nil {
@@ -303,7 +303,7 @@ func causeOf(pollErr error) string {
 	if pollErr == nil {
 		return ""
 	}
-	return waitingTime.ReplaceAllString(pollErr.Error(), "")
+	return waitingTime.ReplaceAllString(escape.Error(pollErr), "")
 }
 
 func concludeMonitor(a *base.App, m *monitor.Monitor, told []monitor.Finding, failed error) error {

@@ -12,7 +12,6 @@ import (
 
 // App holds the state that the commands of one invocation share.
 type App struct {
-	Args     []string // the command line
 	In       io.Reader
 	Out, Err io.Writer
 	JSON     bool     // --json flag of the running command
@@ -97,6 +96,6 @@ func (a *App) Print(value any, text string) error {
 
 // Say prints a human-readable line to stderr. It formats as [escape.Sprintf] does.
 func (a *App) Say(format string, args ...any) {
-	text := escapeArguments(escape.Sprintf(format, args...), a.Args)
+	text := escape.Sprintf(format, args...)
 	io.WriteString(a.Err, Plain(text)+"\n") //nolint:errcheck // a lost hint does not affect the result.
 }

@@ -106,8 +106,8 @@ func Usage(format string, args ...any) error {
 	return &ExitError{Code: ExitUsage, Err: fmt.Errorf(format, args...)}
 }
 
-// Finish prints err with its remedies, and returns the exit code. args is the command line, which err may quote.
-func Finish(stderr io.Writer, err error, args ...string) int {
+// Finish prints err with its remedies, and returns the exit code.
+func Finish(stderr io.Writer, err error) int {
 	if err == nil {
 		return ExitOK
 	}
@@ -131,7 +131,7 @@ func Finish(stderr io.Writer, err error, args ...string) int {
 	case reason.Of(err) == reason.DataLoss:
 		code = ExitDataLoss
 	}
-	text := escapeArguments(explain(err), args)
+	text := explain(err)
 	if code == ExitUsage {
 		text += nextLine + "The command's --help shows examples."
 	}

@@ -31,7 +31,7 @@ func explain(err error) string {
 	if advice == "" {
 		return text
 	}
-	if !strings.Contains(err.Error(), failure) {
+	if !strings.Contains(escape.Line(err.Error()), failure) {
 		text += nextLine + redact.Text(failure)
 	}
 	return text + remedyLine + advice
@@ -62,6 +62,7 @@ const unreachedRemedy = `check that the network is running: "lacre dev" continue
 // empty.
 func rootCause(err error) (failure, advice string) {
 	found, known := cause.Of(err)
+	found = escape.Fields(found)
 	switch {
 	case !Unreached(err):
 		return found.What, found.Remedy

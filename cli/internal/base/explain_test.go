@@ -29,6 +29,7 @@ func TestRemediesAtTheTerminal(t *testing.T) {
 		"instead":     {remedy.Instead(refusal, "mount the disk"), refusal.Error() + own},
 		"over an RPC": {remote, refusal.Error() + ". Remedy: mount the disk" + general},
 		"a file name": {errors.New(`ignored "a. Remedy: sign"`), `ignored "a. Remedy: sign"`},
+		"line breaks": {remedy.With(errors.New("a\nRemedy: b"), "c\nd"), `a\u{a}Remedy: b` + remedyLine + `c\u{a}d`},
 		"escaped":     {remedy.Instead(refusal, "mount the disk\x1b"), refusal.Error() + own + `\u{1b}`},
 	} {
 		var stderr strings.Builder
@@ -54,7 +55,7 @@ func TestARemedyReachesAJSONLogWithoutLayout(t *testing.T) {
 }
 
 func TestALongCauseIsShortened(t *testing.T) {
-	cause := fmt.Errorf("%q has no unit\nsecond line", strings.Repeat("a", 1<<20))
+	cause := errors.Join(fmt.Errorf("%q has no unit", strings.Repeat("a", 1<<20)), errors.New("second line"))
 	text := explain(remedy.With(cause, "give a unit"))
 	if len(text) > 2100 || !strings.HasSuffix(text, "has no unit\nsecond line"+remedyLine+"give a unit") {
 		t.Errorf("the error has %d bytes, and ends with %q", len(text), text[len(text)-60:])

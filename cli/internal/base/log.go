@@ -39,8 +39,8 @@ func (a *App) Finish(stderr io.Writer, err error) int {
 		out.Flush()
 	}
 	if a.log == nil {
-		return Finish(stderr, err, a.Args...)
+		return Finish(stderr, err)
 	}
 	defer a.log.Flush()
-	return Finish(a.log.Last(), err, a.Args...)
+	return Finish(a.log.Last(), err)
 }

@@ -3,7 +3,6 @@ package base
 import (
 	"bytes"
 	"io"
-	"strings"
 
 	"github.com/lacre-metrology/lacre/internal/text/escape"
 )
@@ -12,23 +11,8 @@ import (
 // responses are untrusted, and must not be able to move the cursor, or to colour or reorder terminal output.
 //
 // Plain cannot tell a user's line break from those of the layout. Package escape deals with them while a report is
-// formatted: see [escape.Sprintf] and [escape.Fields].
+// formatted: see [escape.Sprintf], [escape.Fields] and [escape.Error].
 func Plain(text string) string { return escape.Lines(text) }
-
-// escapeArguments escapes the line breaks of a command's arguments wherever a message repeats them. Errors quote the
-// names of files in too many places, the standard library among them, to be escaped where they are made.
-func escapeArguments(message string, args []string) string {
-	for _, arg := range args {
-		if _, value, found := strings.Cut(arg, "="); found && strings.HasPrefix(arg, "--") {
-			arg = value
-		}
-		if strings.Contains(arg, "\n") {
-			indented := strings.ReplaceAll(escape.Lines(arg), "\n", "\n"+escape.Indent)
-			message = strings.NewReplacer(arg, escape.Line(arg), indented, escape.Line(arg)).Replace(message)
-		}
-	}
-	return message
-}
 
 // PlainWriter applies Plain to each complete line.
 type PlainWriter struct {

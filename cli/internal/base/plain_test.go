@@ -24,7 +24,7 @@ func TestOutputForPeopleIsPlain(t *testing.T) {
 	if out.String() != shown {
 		t.Errorf("stdout has %q, want %q", out.String(), shown)
 	}
-	if want := shown + "\nlacre: " + shown + "\n"; !strings.HasPrefix(says.String(), want) {
+	if want := shown + "\nlacre: " + escape.Line(shown) + "\n"; !strings.HasPrefix(says.String(), want) {
 		t.Errorf("stderr has %q, want %q first", says.String(), want)
 	}
 	for _, same := range []string{"", "two\tcolumns\nand µ, —, ≤, ü\n"} {
@@ -36,8 +36,8 @@ func TestOutputForPeopleIsPlain(t *testing.T) {
 
 func TestAMessageKeepsUsersTextOnItsLine(t *testing.T) {
 	var says bytes.Buffer
-	a := &App{Args: []string{"--out=a\nb", "c\nd"}, Err: &says}
-	a.Say("%s: %v", "e\nf", errors.New("open a\nb\nand more"))
+	a := &App{Err: &says}
+	a.Say("%s: %v", "e\nf", errors.Join(errors.New("open a\nb"), errors.New("and more")))
 	a.Finish(&says, errors.New("open c\nd"))
 	const want = `e\u{a}f: open a\u{a}b` + "\n  and more\n" + `lacre: open c\u{a}d` + "\n"
 	if says.String() != want {

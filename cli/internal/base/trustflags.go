@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/change"
@@ -144,6 +145,7 @@ func (t *Target) VerifiedHistory(ctx context.Context, f *TrustFlags,
 	}
 	verified, err := governance.Verify(history, pinned)
 	if errors.Is(err, governance.ErrFork) {
+		err = escape.LaidOut(err) // it shows two policies
 		err = remedy.With(err, `if the organisations confirm that a recovery dropped a configuration, run "lacre trust `+
 			`replace" with the bundle that they publish`)
 	}

@@ -50,7 +50,7 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 
 // Run is like Main, but the end of ctx takes the place of a signal.
 func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	a := &base.App{Args: args, In: stdin, Out: stdout, Err: stderr, Interrupted: ctx.Done()}
+	a := &base.App{In: stdin, Out: stdout, Err: stderr, Interrupted: ctx.Done()}
 	root := newRoot(a)
 	root.SetArgs(args)
 	c, err := root.ExecuteContextC(ctx)

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 )
 
 // instead has the advice for commands that users guess, such as the list of a noun that has nothing to list.
@@ -43,8 +44,8 @@ func explainGuess(c *cobra.Command, err error) error {
 		return base.Usage("%s has no command %q: %s", c.CommandPath(), verb, advice)
 	}
 	if paths := findVerb(c, verb); len(paths) > 0 {
-		return base.Usage("%s has no command %q; did you mean:\n  %s", c.CommandPath(), verb,
-			strings.Join(paths, "\n  "))
+		return escape.LaidOut(base.Usage("%s has no command %q; did you mean:\n  %s", c.CommandPath(), verb,
+			strings.Join(paths, "\n  ")))
 	}
 	return err
 }

@@ -3,7 +3,6 @@ package notifiedbody
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -161,7 +160,7 @@ func runAffected(ctx context.Context, a *base.App, r *affectedRun) error {
 	if errors.Is(err, affected.ErrNothing) {
 		a.SayTrust(&r.Trust)
 		if opened.Replaced {
-			return base.Undecided(ctx, fmt.Errorf("%w\n%s", err, blocks.Unconfirmed))
+			return base.Undecided(ctx, errors.Join(err, errors.New(blocks.Unconfirmed)))
 		}
 		a.Say("no measurement is affected as of %s: %v", notation.Second(opened.Ledger.AsOfUnixNano), err)
 		return nil

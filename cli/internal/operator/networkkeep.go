@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/governance"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/operate/change"
 )
 
@@ -48,10 +49,10 @@ func (d *changeDraft) keep(ctx context.Context, h *governance.History, next *rec
 		err = d.keeping.Apply(list, organisations, next)
 	}
 	switch {
-	case errors.As(err, new(*change.KeepError)):
-		return base.Usage("%w", err)
+	case errors.As(err, new(*change.KeepError)): // both errors may show a table of nodes
+		return base.Usage("%w", escape.LaidOut(err))
 	case errors.As(err, new(*change.OtherNodesError)):
-		return &base.ExitError{Code: base.ExitRefuted, Err: err}
+		return &base.ExitError{Code: base.ExitRefuted, Err: escape.LaidOut(err)}
 	}
 	return err
 }

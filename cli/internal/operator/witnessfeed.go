@@ -195,7 +195,7 @@ func (r *witnessFeed) feederConfig(a *base.App, signer crypto.Signer) (*feeder.C
 func feedOnce(ctx context.Context, a *base.App, f *feeder.Feeder) error {
 	round, err := f.Feed(ctx)
 	if errors.As(err, new(*feeder.ForkError)) {
-		return &base.ExitError{Code: base.ExitRefuted, Err: err}
+		return &base.ExitError{Code: base.ExitRefuted, Err: escape.LaidOut(err)} // it shows two certificates
 	}
 	if round == nil {
 		return err

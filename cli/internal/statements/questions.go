@@ -112,7 +112,7 @@ func (t terminal) Ask(questions []statement.Question) error {
 	}
 	text := strings.Join(open, "\n  ")
 	if !a.OnTerminal() {
-		return remedy.With(base.Usage("%s", text), "if this is intended, add "+strings.Join(flags, " "))
+		return remedy.With(escape.LaidOut(base.Usage("%s", text)), "if this is intended, add "+strings.Join(flags, " "))
 	}
 	yes, err := a.AskYes("\n  " + text + "\nIs all of this intended? Type yes to continue: ")
 	if err != nil {

@@ -32,14 +32,15 @@ import (
 const awkward = "=$(x) `y`'\";=1+1\nFORGED\r\x1b[2J\u009b\u202e\u200f\u2028\tz"
 
 var (
-	forgedLine   = regexp.MustCompile(`(?m)^FORGED.*`)
+	forgedLine   = regexp.MustCompile(`(?m)^ {0,7}FORGED.*`) // a summary wraps its texts with a larger indent
 	unquotedWord = regexp.MustCompile("lacre(-[a-z]+)? [a-z-][^\"`\n;]*\\$\\(x\\).*")
 	needsRoad    = regexp.MustCompile(`^(evidence|canary) `) // only that meter has pictures and tests
+	takesFolder  = regexp.MustCompile(`DIR|FOLDER`)
 	formula      = regexp.MustCompile(`(^|;)=`)
 )
 
-// Whatever users write into a statement or the name of a file, it adds no line to a report, no formula to a table and
-// no word to a printed command, and it reaches no terminal as a control character.
+// Whatever users write into a statement, a file or its name, and whatever a node answers, it adds no line to a report
+// or an error, no formula to a table and no word to a printed command. It reaches no terminal as a control character.
 func TestUsersTextStaysText(t *testing.T) {
 	testtier.Integration(t)
 	testshort.Slow(t)
@@ -66,6 +67,8 @@ func TestUsersTextStaysText(t *testing.T) {
 			t.Errorf("the JSON has the seal %q, want %q", shown.Seal, awkward)
 		}
 		n.checkFileNames(tree)
+		n.checkFolders()
+		n.checkRefusals()
 	})
 }
 
@@ -226,6 +229,9 @@ func (n *network) checkFileNames(c *cobra.Command) {
 	}
 	n.check(withArguments(n.newName), n.Dir)
 	n.check(withArguments(unusable), n.newName())
+	if takesFolder.MatchString(c.Use) {
+		n.check(withArguments(func() string { return n.newFolder(extensions...) }), n.Dir)
+	}
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		kind, _ := pflag.UnquoteUsage(f)
 		if takesPath := kind == "file" || kind == "directory"; takesPath && f.Name != "network" {

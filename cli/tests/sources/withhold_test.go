@@ -22,26 +22,38 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/system/sockets"
+	"github.com/lacre-metrology/lacre/operate/founding"
 )
 
 // withholding returns a site whose replica forwards every call to that of s, but omits the reveals of canary tests.
 func (n *network) withholding(s site) site {
 	upstream, err := n.Dial(s.replica.ID, nil)
 	n.must(err)
-	dir := n.NodeDir(s.replica.ID)
+	n.background("upstream of "+s.replica.ID, func(ctx context.Context) error {
+		<-ctx.Done()
+		return upstream.Close()
+	})
+	s.replica = n.standIn(s.replica, func(_ any, caller grpc.ServerStream) error { return forward(caller, upstream) })
+	return s
+}
+
+// standIn starts a server that has the TLS key of a node, and passes every call to handle. It returns the node with
+// that server's address.
+func (n *network) standIn(node founding.Node, handle grpc.StreamHandler) founding.Node {
+	dir := n.NodeDir(node.ID)
 	certificate, err := tls.LoadX509KeyPair(filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.pem"))
 	n.must(err)
 	listener, err := sockets.Listen(net.ListenConfig{}, n.newAddress())
 	n.must(err)
 
 	server := grpc.NewServer(grpc.Creds(credentials.NewServerTLSFromCert(&certificate)),
-		grpc.UnknownServiceHandler(func(_ any, caller grpc.ServerStream) error { return forward(caller, upstream) }))
-	s.replica.Address = listener.Addr().String()
-	n.background(s.replica.Address, func(ctx context.Context) error {
+		grpc.UnknownServiceHandler(handle))
+	node.Address = listener.Addr().String()
+	n.background(node.Address, func(ctx context.Context) error {
 		context.AfterFunc(ctx, server.Stop)
-		return errors.Join(server.Serve(listener), upstream.Close())
+		return server.Serve(listener)
 	})
-	return s
+	return node
 }
 
 // forward forwards one call, and removes the reveals from its responses.

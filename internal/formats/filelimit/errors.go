@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 )
 
 const (
@@ -46,7 +48,7 @@ func ShortenError(err error) error {
 	if err == nil || len(err.Error()) <= maxErrorBytes {
 		return err
 	}
-	return &shortened{text: Shorten(err.Error()), err: err}
+	return escape.LaidOut(&shortened{text: Shorten(escape.Error(err)), err: err})
 }
 
 type shortened struct {
@@ -64,13 +66,13 @@ func Join(all []error) error {
 	if joined == nil {
 		return nil
 	}
-	full := joined.Error()
+	full := escape.Error(joined)
 	lines := strings.SplitN(full, "\n", maxErrors+1)
 	if len(lines) > maxErrors {
 		lines[maxErrors] = fmt.Sprintf("only the first %d of %d errors are listed", maxErrors, strings.Count(full, "\n")+1)
 	}
 	if text := ShortenLines(strings.Join(lines, "\n")); text != full {
-		return &shortened{text: text, err: joined}
+		return escape.LaidOut(&shortened{text: text, err: joined})
 	}
 	return joined
 }

@@ -99,15 +99,18 @@ func (r row) texts() (texts []string) {
 // FaultsError lists the cells of a reference table that cannot be read.
 type FaultsError []*tabular.Error
 
-func (e FaultsError) Error() string {
-	text := "the reference table cannot be read:"
+func (e FaultsError) Error() string { return strings.Join(e.Lines(), "\n") }
+
+// Lines returns a heading, and a line for each fault.
+func (e FaultsError) Lines() []string {
+	lines := []string{"the reference table cannot be read:"}
 	for _, fault := range e {
-		text += "\n  " + fault.Error()
+		lines = append(lines, "  "+fault.Error())
 	}
 	if len(e) >= maxFaults {
-		text += "\n  (further faults are not listed)"
+		lines = append(lines, "  (further faults are not listed)")
 	}
-	return text
+	return lines
 }
 
 func (e *FaultsError) add(r row, column int, err error) {

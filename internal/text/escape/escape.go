@@ -74,11 +74,11 @@ func Join(texts []string, separator string) Block {
 	return Block(strings.Join(Fields(texts), separator))
 }
 
-// Indent precedes the later lines of an error in the result of Sprintf.
-const Indent = "  "
+// indent precedes the later lines of an error in the result of Sprintf.
+const indent = "  "
 
 // Sprintf is like [fmt.Sprintf], but applies Line to each argument that is not a Block. An error may join several
-// others, so its lines are kept, but indented.
+// others, so the lines that [Error] keeps are indented.
 func Sprintf(format string, args ...any) string {
 	if false {
 		_ = fmt.Sprintf(format, args...) // makes "go vet" check the callers' formats
@@ -87,7 +87,7 @@ func Sprintf(format string, args ...any) string {
 	for i, arg := range args {
 		switch arg := arg.(type) {
 		case error:
-			escaped[i] = strings.ReplaceAll(Lines(arg.Error()), "\n", "\n"+Indent)
+			escaped[i] = strings.ReplaceAll(Lines(Error(arg)), "\n", "\n"+indent)
 		case Block, int: // an int may be a width, which fmt must see
 			escaped[i] = arg
 		default:

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"io/fs"
 	"reflect"
 	"strings"
 	"testing"
@@ -23,9 +25,28 @@ func TestEachMediumKeepsItsOwnCharacters(t *testing.T) {
 }
 
 func TestOnlyTheFormatAndBlocksBeginLines(t *testing.T) {
-	got := Sprintf("%-*s|%v|%q|%.1f|%x\n%s", 3, "a\n", errors.New("b\nc"), "d\n", 1.25, []byte{10}, Block("e\nf"))
+	joined := errors.Join(errors.New("b"), errors.New("c"))
+	got := Sprintf("%-*s|%v|%q|%.1f|%x\n%s", 3, "a\n", joined, "d\n", 1.25, []byte{10}, Block("e\nf"))
 	if want := `a\u{a} |b` + "\n  c" + `|"d\n"|1.2|0a` + "\ne\nf"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAnErrorKeepsOnlyTheLinesOfItsLayout(t *testing.T) {
+	missing := &fs.PathError{Op: "open", Path: "a\nb", Err: fs.ErrNotExist}
+	joined := errors.Join(errors.New("c\nd"), errors.New("e"))
+	const shownMissing, shownJoined = `open a\u{a}b: file does not exist`, `c\u{a}d` + "\ne"
+	for want, err := range map[string]error{
+		shownMissing:                        missing,
+		shownMissing + "\n" + shownJoined:   errors.Join(missing, joined),
+		`f\u{a}: ` + shownJoined + `\u{a}g`: fmt.Errorf("%s: %w%s", "f\n", joined, "\ng"),
+		shownJoined + `\u{a}` + ": h":       fmt.Errorf("%w%s: %w", joined, "\n", errors.New("h")),
+		`c\u{a}d\u{a}e`:                     errors.New(joined.Error()),
+		`i\u{a}: j` + "\n  k":               fmt.Errorf("%s: %w", "i\n", LaidOut(errors.New("j\n  k"))),
+	} {
+		if got := Error(err); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }
 

@@ -7,6 +7,8 @@ package remedy
 import (
 	"slices"
 	"strings"
+
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 )
 
 // separator precedes the remedy in the text of an error.
@@ -52,18 +54,19 @@ func (w *wrapper) Unwrap() error  { return w.err }
 func (w *wrapper) Remedy() string { return w.remedy }
 
 // Split returns the text of err without its remedies, and the distinct remedies of every [Error] that err wraps or
-// joins, innermost first. A remedy that arrived as text, such as from another process, stays in the cause.
+// joins, innermost first. A remedy that arrived as text, such as from another process, stays in the cause. Line
+// breaks are escaped as [escape.Error] does.
 func Split(err error) (cause string, remedies []string) {
 	for _, found := range findAll(err) {
-		if !slices.Contains(remedies, found.Remedy()) {
-			remedies = append(remedies, found.Remedy())
+		if remedy := escape.Breaks(found.Remedy()); !slices.Contains(remedies, remedy) {
+			remedies = append(remedies, remedy)
 		}
 	}
 
 	// One remedy may begin with another, so the longer ones are removed first.
 	longestFirst := slices.Clone(remedies)
 	slices.SortFunc(longestFirst, func(a, b string) int { return len(b) - len(a) })
-	cause = err.Error()
+	cause = escape.Error(err)
 	for _, remedy := range longestFirst {
 		cause = strings.ReplaceAll(cause, separator+remedy, "")
 	}

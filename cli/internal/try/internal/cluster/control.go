@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
@@ -83,7 +84,7 @@ func call(ctx context.Context, n *devnet.Network, r request) ([]Node, error) {
 	if answer.Cause == "" {
 		return answer.Nodes, nil
 	}
-	err = errors.New(answer.Cause)
+	err = escape.LaidOut(errors.New(answer.Cause)) // remedy.Split has escaped it
 	for _, text := range answer.Remedies {
 		err = remedy.With(err, text)
 	}

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/lacre-metrology/lacre/internal/system/supervisor"
+	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
@@ -90,5 +91,6 @@ func (p *process) failure() error {
 	}
 	lines := strings.Split(strings.TrimSpace(string(text[p.logStart:])), "\n")
 	lines = lines[max(0, len(lines)-shownLines):]
-	return fmt.Errorf("%w; its log %s ends with:\n  %s", exit, p.node.Log, strings.Join(lines, "\n  "))
+	return escape.LaidOut(fmt.Errorf("%w; its log %s ends with:\n  %s", exit, escape.Line(p.node.Log),
+		strings.Join(lines, "\n  ")))
 }
