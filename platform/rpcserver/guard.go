@@ -4,7 +4,8 @@ package rpcserver
 //
 //	connection  bounds the bytes that an anonymous caller has in flight (connection.go)
 //	admission   authorises the caller, before any message is read (interceptors.go)
-//	receive     reads a message, checks its size, counts its elements (elements.go), and only then decodes it
+//	receive     reads a message, checks its size, expands it (gzip.go), counts its elements (elements.go), and
+//	            only then decodes it
 //
 // docs/adr/0080-a-request-is-checked-before-it-is-decoded.md gives the reasons.
 
@@ -35,8 +36,10 @@ const (
 	maxAnonymousTextBytes = 64 << 10
 
 	// A weight estimates the cost of a message's bytes, or of its elements. Anonymous messages share
-	// heavyWeightPerSecond for weights above maxLightWeight. A suspension or an audit's call is lighter, and never waits.
+	// heavyWeightPerSecond for weights above maxLightWeight. A suspension or an audit's call is lighter, and never
+	// waits.
 	elementWeight        = 16
+	compressedByteWeight = 8
 	maxLightWeight       = 256 << 10
 	heavyWeightPerSecond = 8 << 20
 	heavyWeightBurst     = 32 << 20
@@ -73,7 +76,7 @@ func (s *Server) guardUnary(method string, handler grpc.MethodHandler) grpc.Meth
 // request, which gRPC libraries do not.
 func discardUpload(ctx context.Context, read func(any) error) {
 	stated := metadata.ValueFromIncomingContext(ctx, "content-length")
-	if len(stated) != 1 || isCompressed(ctx) {
+	if len(stated) != 1 {
 		return
 	}
 	if length, err := strconv.Atoi(stated[0]); err != nil || length > maxAnonymousBytes {
@@ -90,11 +93,6 @@ func (s *Server) receive(ctx context.Context, admitted *admission, read func(any
 	if !ok {
 		return fmt.Errorf("a request of type %T is not a protocol buffer", request)
 	}
-	anonymous := PeerFrom(ctx).Role == identity.RolePublic
-	if anonymous && isCompressed(ctx) { // gRPC would expand it up to the limit for registered callers
-		return reason.New(reason.Malformed, "a caller without a registered key may not compress requests; "+
-			"turn compression off")
-	}
 
 	var raw rawMessage
 	defer func() { raw.data.Free() }()
@@ -107,26 +105,28 @@ func (s *Server) receive(ctx context.Context, admitted *admission, read func(any
 	if err := admitted.renew(&admitted.received); err != nil {
 		return err
 	}
-	if anonymous {
+	if PeerFrom(ctx).Role == identity.RolePublic {
 		return s.decodeAnonymous(ctx, raw.data, message)
 	}
-	return decodeRegistered(raw.data, message)
+	return s.decodeRegistered(raw.data, message)
 }
 
-// isCompressed reports whether the caller has announced compressed messages.
-func isCompressed(ctx context.Context) bool {
-	stream, ok := grpc.ServerTransportStreamFromContext(ctx).(interface{ RecvCompress() string })
-	return ok && stream.RecvCompress() != "" && stream.RecvCompress() != encoding.Identity
-}
+func (s *Server) decodeRegistered(data mem.BufferSlice, message proto.Message) error {
+	buffer := data.MaterializeToBuffer(mem.DefaultBufferPool())
+	defer buffer.Free()
+	wire := buffer.ReadOnlyData()
+	if isCompressed(wire) {
+		var err error
+		if wire, err = expand(wire, s.config.MaxMessageBytes, func(int) error { return nil }); err != nil {
+			return err
+		}
+	}
 
-func decodeRegistered(data mem.BufferSlice, message proto.Message) error {
-	wire := data.MaterializeToBuffer(mem.DefaultBufferPool())
-	defer wire.Free()
-	counter := elementCounter{maxTextBytes: wire.Len()}
-	if err := counter.count(wire.ReadOnlyData(), message.ProtoReflect().Descriptor()); err != nil {
+	counter := elementCounter{maxTextBytes: len(wire)}
+	if err := counter.count(wire, message.ProtoReflect().Descriptor()); err != nil {
 		return err
 	}
-	return unmarshal(proto.UnmarshalOptions{}, wire.ReadOnlyData(), message)
+	return unmarshal(proto.UnmarshalOptions{}, wire, message)
 }
 
 func (s *Server) decodeAnonymous(ctx context.Context, data mem.BufferSlice, message proto.Message) error {
@@ -137,17 +137,34 @@ func (s *Server) decodeAnonymous(ctx context.Context, data mem.BufferSlice, mess
 		return reason.New(reason.TooLarge, "the request has %d bytes, and the limit for a caller without a "+
 			"registered key is %d; split it", data.Len(), maxAnonymousBytes)
 	}
-	wire := data.MaterializeToBuffer(mem.DefaultBufferPool())
-	defer wire.Free()
+	buffer := data.MaterializeToBuffer(mem.DefaultBufferPool())
+	defer buffer.Free()
+	wire := buffer.ReadOnlyData()
+	if isCompressed(wire) {
+		var err error
+		if wire, err = s.expandAnonymous(ctx, wire); err != nil {
+			return err
+		}
+	}
+
 	counter := elementCounter{maxTextBytes: maxAnonymousTextBytes}
-	if err := counter.count(wire.ReadOnlyData(), message.ProtoReflect().Descriptor()); err != nil {
+	if err := counter.count(wire, message.ProtoReflect().Descriptor()); err != nil {
 		return err
 	}
 	if err := s.pace(ctx, counter.elements*elementWeight); err != nil {
 		return err
 	}
 	// Keeping unknown fields would cost five times their size, and no anonymous request is forwarded.
-	return unmarshal(proto.UnmarshalOptions{DiscardUnknown: true}, wire.ReadOnlyData(), message)
+	return unmarshal(proto.UnmarshalOptions{DiscardUnknown: true}, wire, message)
+}
+
+// expandAnonymous paces both the compressed bytes and the expanded ones, because either can be costly alone.
+func (s *Server) expandAnonymous(ctx context.Context, compressed []byte) ([]byte, error) {
+	if err := s.pace(ctx, len(compressed)*compressedByteWeight); err != nil {
+		return nil, err
+	}
+	limit := min(maxAnonymousBytes, s.config.MaxMessageBytes)
+	return expand(compressed, limit, func(size int) error { return s.pace(ctx, size) })
 }
 
 func unmarshal(options proto.UnmarshalOptions, wire []byte, message proto.Message) error {

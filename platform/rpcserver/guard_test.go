@@ -25,6 +25,8 @@ import (
 
 const listMeters = "/lacre.ledger.v1.LedgerService/ListMeters"
 
+var compress = []grpc.CallOption{grpc.UseCompressor(gzip.Name)}
+
 // sized returns a request of a little more than the given size.
 func sized(size int) []byte { return field(unknown, make([]byte, size)) }
 
@@ -48,8 +50,12 @@ func TestLimitsDependOnTheCaller(t *testing.T) {
 		{name: "truncated", request: search[:100], anonymous: reason.Malformed, registered: reason.Malformed},
 		{name: "invalid text", request: field(certificates, []byte{0xff}), anonymous: reason.Malformed,
 			registered: reason.Malformed},
-		{name: "compressed", request: sized(100), options: []grpc.CallOption{grpc.UseCompressor(gzip.Name)},
-			anonymous: reason.Malformed},
+		{name: "compressed", request: search, options: compress},
+		{name: "compressed, too many bytes", request: sized(rpcserver.MaxAnonymousBytes), options: compress,
+			anonymous: reason.TooLarge},
+		{name: "compressed, too many elements", options: compress,
+			request:   bytes.Repeat(field(certificates, nil), rpcserver.MaxElements+1),
+			anonymous: reason.TooLarge, registered: reason.TooLarge},
 	}
 	for _, c := range cases {
 		wanted := map[*identity.Node]reason.Reason{nil: c.anonymous, n.forgotten: c.anonymous, n.gateway: c.registered}
@@ -62,6 +68,19 @@ func TestLimitsDependOnTheCaller(t *testing.T) {
 	}
 	if log := n.log.String(); strings.Contains(log, "level=ERROR") {
 		t.Errorf("a caller's fault is logged as the server's:\n%s", log)
+	}
+}
+
+func TestExpandingStopsAtTheCallersLimit(t *testing.T) {
+	n := serveAll(t, identity.RolePublic)
+	request := sized(65 << 20)
+	var err error
+	cost := testmemory.Allocated(func() { err = send(t.Context(), n.dial(nil), getStatus, request, compress...) })
+	if reason.Of(err) != reason.TooLarge || cost > 2*rpcserver.MaxAnonymousBytes {
+		t.Errorf("anonymous: got %v after allocating %d bytes, want TOO_LARGE", err, cost)
+	}
+	if err := send(t.Context(), n.dial(n.gateway), getStatus, request, compress...); reason.Of(err) != reason.TooLarge {
+		t.Errorf("registered: got %v, want TOO_LARGE", err)
 	}
 }
 
@@ -143,6 +162,12 @@ func TestOnlyHeavyAnonymousRequestsWait(t *testing.T) {
 		if err := send(ctx, n.dial(n.gateway), getStatus, request); err != nil {
 			t.Errorf("many %s, registered: %v", name, err)
 		}
+	}
+	if err := send(ctx, n.dial(nil), getStatus, sized(2<<20), compress...); reason.Of(err) != reason.Overloaded {
+		t.Errorf("many bytes after expanding: got %v, want OVERLOADED", err)
+	}
+	if err := send(ctx, n.dial(nil), getStatus, sized(100), compress...); err != nil {
+		t.Errorf("a small compressed request: %v", err)
 	}
 	keyRange := field(2, append(field(1, make([]byte, 24)), field(2, make([]byte, 24))...))
 	for name, request := range map[string][]byte{

@@ -172,6 +172,8 @@ func (s *Server) serverOptions() []grpc.ServerOption {
 	return append(window,
 		grpc.Creds(boundedCredentials{credentials.NewTLS(s.options.Node.ServerTLS()), s}),
 		grpc.ForceServerCodecV2(rawCodec{encoding.GetCodecV2(protocodec.Name)}),
+		//nolint:staticcheck // SA1019: its successor applies to the whole process, including clients.
+		grpc.RPCDecompressor(keepCompressed{}),
 		grpc.MaxHeaderListSize(maxHeaderBytes),
 		// TLS already buffers a partly read record. A second buffer for each connection would only add a copy.
 		grpc.ReadBufferSize(0),

@@ -2,6 +2,8 @@ package rpcserver
 
 import (
 	"bytes"
+	"compress/gzip"
+	"io"
 	"slices"
 	"testing"
 
@@ -9,9 +11,57 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/lacre-metrology/lacre/core/reason"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
 )
+
+// FuzzExpand checks that expand agrees with the standard library, and announces all that it expands.
+func FuzzExpand(f *testing.F) {
+	const limit = 1000
+	compress := func(size int) []byte {
+		var b bytes.Buffer
+		w := gzip.NewWriter(&b)
+		w.Write(make([]byte, size))
+		w.Close()
+		return b.Bytes()
+	}
+	for _, sizes := range [][]int{{0}, {limit}, {limit + 1}, {limit - 1, 1}, {limit, 0}, {limit, 1}, {1, limit}} {
+		var files []byte
+		for _, size := range sizes {
+			files = append(files, compress(size)...)
+		}
+		f.Add(files)
+		f.Add(files[:len(files)-1])
+	}
+	f.Fuzz(func(t *testing.T, compressed []byte) {
+		if !isCompressed(compressed) {
+			return
+		}
+		announced := 1 // one more byte shows that a size is exceeded
+		got, err := expand(compressed, limit, func(size int) error {
+			announced += size
+			return nil
+		})
+		var want []byte
+		r, wantErr := gzip.NewReader(bytes.NewReader(compressed))
+		if wantErr == nil {
+			want, wantErr = io.ReadAll(io.LimitReader(r, limit+1))
+		}
+		switch {
+		case wantErr != nil:
+			if len(got) > limit || (err != nil && reason.Of(err) == "") {
+				t.Fatalf("invalid gzip: got %d bytes and %v", len(got), err)
+			}
+		case len(want) > limit:
+			if err == nil {
+				t.Fatal("expanded beyond the limit")
+			}
+		case err != nil || !bytes.Equal(got, want) || announced < len(got):
+			t.Fatalf("got %d bytes and %v after announcing %d, want %d bytes", len(got), err, announced, len(want))
+		}
+	})
+}
 
 // listed returns the number of elements in all lists of a decoded message.
 func listed(m protoreflect.Message) (n int) {
