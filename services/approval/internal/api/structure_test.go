@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/platform/outcome"
 )
 
 // FuzzStructureOf checks that no valid JSON hides its values from the count.
@@ -30,16 +32,23 @@ func FuzzStructureOf(f *testing.F) {
 	})
 }
 
-func TestTheLargestCallOfAReleasedClientHasLittleStructure(t *testing.T) {
-	signature := `{"keyid":"` + strings.Repeat("0", 64) + `","sig":"` + strings.Repeat("A", 88) + `"}`
-	envelope := []byte(`{"payloadType":"a","payload":"YQ==","signatures":[` + signature)
-	envelope = append(envelope, bytes.Repeat([]byte(","+signature), 63)...)
-	envelope = append(envelope, "]}"...)
-	call := slices.Repeat([][]byte{envelope}, 2<<20/len(envelope))
-	if err := checkStructure(call); err != nil {
-		t.Error(err)
-	}
-	if err := checkStructure(slices.Concat(call, call)); reason.Of(err) != reason.TooLarge {
-		t.Errorf("twice as much: got %v, want TOO_LARGE", err)
+func TestOnlyUnusualStructureIsLimited(t *testing.T) {
+	sig := `"sig":"` + strings.Repeat("A", 86) + `=="`
+	for _, c := range []struct {
+		name, signature string
+		want            reason.Reason
+	}{
+		{"key IDs", `{"keyid":"` + strings.Repeat("0", 64) + `",` + sig + `}`, ""},
+		{"no key IDs", `{` + sig + `}`, ""},
+		{"numbers", `0`, reason.TooLarge},
+		{"short signatures", `{"sig":"AA"}`, reason.TooLarge},
+		{"unknown lists", `{"a":[0,0],` + sig + `}`, reason.TooLarge},
+	} {
+		signatures := strings.Join(slices.Repeat([]string{c.signature}, envelope.MaxSignatures), ",")
+		file := []byte(`{"payloadType":"a","payload":"YQ==","signatures":[` + signatures + `]}`)
+		_, statements, err := parseAll(slices.Repeat([][]byte{file}, outcome.MaxStatements))
+		if reason.Of(err) != c.want || (c.want == "" && len(statements) != outcome.MaxStatements) {
+			t.Errorf("%s: got %d statements and %v, want %q", c.name, len(statements), err, c.want)
+		}
 	}
 }

@@ -151,17 +151,19 @@ func (s *Server) dryRun(ctx context.Context, leaves [][]byte) (*ledgerv1.SubmitR
 // It rejects two statements on one subject. The ledger recognises only a subject's newest statement as a duplicate,
 // so a repeated call, or the second replica that is asked, would report the first of the two as refused.
 func parseAll(files [][]byte) (outcomes []*approvalv1.StatementOutcome, statements []*statement, err error) {
-	if err := checkStructure(files); err != nil {
-		return nil, nil, err
-	}
+	var structure structureCounter
 	subjects := make(map[string]int, len(files))
 	for i, file := range files {
+		if err := structure.add(file); err != nil {
+			return nil, nil, err
+		}
 		st, err := parse(file)
 		if err != nil {
 			why := asRefusal(err)
 			outcomes = append(outcomes, &approvalv1.StatementOutcome{Reason: string(why.Reason), Detail: why.Detail})
 			continue
 		}
+		structure.forgive(st)
 		if st.PayloadType == record.TypeNetworkConfig && len(files) > 1 {
 			return nil, nil, reason.New(reason.Malformed, "statement %d is a network configuration: submit it alone", i+1)
 		}
