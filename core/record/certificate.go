@@ -3,6 +3,7 @@ package record
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -20,7 +21,10 @@ const maxNumberWithReport = 128 - len(reportMark) - 2*digest.Size
 // report that it names. If the text does not end in exactly the form that WithReport writes, the whole text is
 // returned as the number, and the report digest is zero.
 func SplitCertificate(text string) (number string, report digest.Digest) {
-	number, digits, _ := strings.Cut(text, reportMark)
+	number, digits, found := strings.Cut(text, reportMark)
+	if !found {
+		return text, digest.Zero
+	}
 	report, err := digest.Parse(digits)
 	if err != nil || report.IsZero() || number == "" {
 		return text, digest.Zero
@@ -41,4 +45,12 @@ func WithReport(number string, report digest.Digest) (string, error) {
 			maxNumberWithReport)
 	}
 	return text, nil
+}
+
+// FoldCertificate returns the form in which the numbers of verification certificates are compared: in lower case, with
+// single spaces, and without the digest of a report.
+func FoldCertificate(number string) string {
+	number, _ = SplitCertificate(number)
+	words := slices.AppendSeq(make([]string, 0, 64), strings.FieldsSeq(number)) // stays on the stack
+	return strings.ToLower(strings.Join(words, " "))
 }

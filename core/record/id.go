@@ -52,10 +52,3 @@ func NearID(name string) string {
 	}
 	return near
 }
-
-// FoldCertificate returns the form in which the numbers of verification certificates are compared: in lower case, with
-// single spaces, and without the digest of a report.
-func FoldCertificate(number string) string {
-	number, _ = SplitCertificate(number)
-	return strings.ToLower(strings.Join(strings.Fields(number), " "))
-}

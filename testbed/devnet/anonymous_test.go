@@ -3,8 +3,12 @@ package devnet
 import (
 	"bytes"
 	"cmp"
+	"crypto/elliptic"
+	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"log/slog"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -17,12 +21,20 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/core/benchtest"
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
+	"github.com/lacre-metrology/lacre/core/policy"
+	"github.com/lacre-metrology/lacre/core/record"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/formats/dsse"
 	"github.com/lacre-metrology/lacre/internal/testing/testmemory"
+	"github.com/lacre-metrology/lacre/internal/testing/testrand"
 	"github.com/lacre-metrology/lacre/internal/testing/testtier"
+	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/callers"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
@@ -31,9 +43,10 @@ import (
 // goalBytes is the most that an anonymous call should allocate.
 const goalBytes = 50_000_000
 
-// aboveTheGoal has the limits of the costlyRequests that are known to allocate more, as docs/security.md states.
+// aboveTheGoal has the limits of the costlyRequests that allocate about as much or more, as docs/security.md states.
 var aboveTheGoal = map[string]int{
-	"long payloads": 120_000_000, "longest certificates": 90_000_000, "words": 210_000_000,
+	"long payloads": 110_000_000, "longest certificates": 80_000_000, "words": 105_000_000,
+	"all trials": 70_000_000, "ordinary signatures": 65_000_000,
 }
 
 // stretched returns requests by name. In each, one field is about as large as package rpcserver lets it be.
@@ -62,11 +75,45 @@ func stretched(request protoreflect.MessageDescriptor) map[string]proto.Message 
 	return requests
 }
 
+// allTrials returns approvals that make the service use up its trials of signatures. Any caller can do that, because an
+// approval names the key of its manufacturer.
+func allTrials(t *testing.T, network digest.Digest) proto.Message {
+	manufacturer := testrand.ECDSA(t, elliptic.P256())
+	key, err := statement.VerifierKey(manufacturer.Public())
+	if err != nil {
+		t.Fatal(err)
+	}
+	request := new(approvalv1.SubmitStatementsRequest)
+	for i := range 8192 / envelope.MaxSignatures {
+		terms := statement.Approval(statement.Place{NetworkID: network, Sequence: 1}, time.Now(),
+			instrument.Default().Current(), NotifiedBody, Manufacturer, key, policy.Organisation(EndorsingOrganisations()[0]), network)
+		terms.Module = digest.Of(digest.Statement, []byte{byte(i)})
+		payload, err := terms.Encode()
+		if err != nil {
+			t.Fatal(err)
+		}
+		signed, err := record.SignStatement(record.TypeApproval, payload, manufacturer)
+		if err != nil {
+			t.Fatal(err)
+		}
+		form := dsse.Form{PayloadType: signed.PayloadType, Payload: base64.StdEncoding.EncodeToString(signed.Payload)}
+		foreign := dsse.Signature{Sig: base64.StdEncoding.EncodeToString(signed.Signatures[0].Sig)}
+		form.Signatures = slices.Repeat([]dsse.Signature{foreign}, envelope.MaxSignatures)
+		file, err := json.Marshal(form)
+		if err != nil {
+			t.Fatal(err)
+		}
+		request.Envelopes = append(request.Envelopes, file)
+	}
+	return request
+}
+
 // costlyRequests returns requests whose cost depends on what their bytes mean, by method and name.
-func costlyRequests() map[string]map[string]proto.Message {
+func costlyRequests(t *testing.T, network digest.Digest) map[string]map[string]proto.Message {
 	batch := func(text string, n int) proto.Message {
 		return &approvalv1.SubmitStatementsRequest{Envelopes: slices.Repeat([][]byte{[]byte(text)}, n)}
 	}
+	unpadded := `{"sig":"` + strings.Repeat("A", 86) + `"}`
 	longPayload := strings.Repeat("YWFh", 19_000)
 	signatures := func(element string, n int) string {
 		return `{"payloadType":"a","payload":"YQ==","signatures":[` + strings.Repeat(element+",", n-1) + element + `]}`
@@ -80,13 +127,15 @@ func costlyRequests() map[string]map[string]proto.Message {
 	}
 	return map[string]map[string]proto.Message{
 		approvalv1.ApprovalService_SubmitStatements_FullMethodName: {
-			"empty signatures": batch(signatures("{}", 1300), 1000),
-			"numbers":          batch(signatures("0", 48_000), 42),
-			"most numbers":     batch(signatures("0", 39_000), 1),
-			"most signatures":  batch(signatures(`{"sig":"YQ=="}`, envelope.MaxSignatures), 300),
-			"nesting":          batch(`{"a":`+strings.Repeat("[", 9000)+strings.Repeat("]", 9000)+`}`, 200),
-			"long key IDs":     batch(signatures(`{"sig":"YQ==","keyid":"`+strings.Repeat("a", 90_000)+`"}`, 1), 45),
-			"long payloads":    batch(strings.Replace(signatures(`{"sig":"YQ"}`, 1), "YQ==", longPayload, 1), 54),
+			"empty signatures":    batch(signatures("{}", 1300), 1000),
+			"numbers":             batch(signatures("0", 48_000), 42),
+			"most numbers":        batch(signatures("0", 39_000), 1),
+			"most signatures":     batch(signatures(`{"sig":"YQ=="}`, envelope.MaxSignatures), 300),
+			"ordinary signatures": batch(signatures(unpadded, envelope.MaxSignatures), 650),
+			"all trials":          allTrials(t, network),
+			"nesting":             batch(`{"a":`+strings.Repeat("[", 9000)+strings.Repeat("]", 9000)+`}`, 200),
+			"long key IDs":        batch(signatures(`{"sig":"YQ==","keyid":"`+strings.Repeat("a", 90_000)+`"}`, 1), 45),
+			"long payloads":       batch(strings.Replace(signatures(`{"sig":"YQ"}`, 1), "YQ==", longPayload, 1), 54),
 		},
 		approvalv1.ApprovalService_SubmitStatement_FullMethodName: {
 			"numbers": &approvalv1.SubmitStatementRequest{Envelope: []byte(signatures("0", 49_000))},
@@ -102,21 +151,26 @@ func costlyRequests() map[string]map[string]proto.Message {
 	}
 }
 
-// allocatedBy returns the bytes that the process allocates for a call, apart from the encoding of its request.
-func allocatedBy(t *testing.T, connection *grpc.ClientConn, method string, request proto.Message) int {
+// costOf returns the bytes that the process allocates for a call, apart from the encoding of its request, and the CPU
+// time that it uses.
+func costOf(t *testing.T, connection *grpc.ClientConn, method string, request proto.Message) (int, time.Duration) {
 	wire, err := proto.Marshal(request)
 	if err != nil {
 		t.Fatal(err)
 	}
 	encoded := new(emptypb.Empty)
 	encoded.ProtoReflect().SetUnknown(wire)
-	return testmemory.Allocated(func() {
+	var cpu time.Duration
+	allocated := testmemory.Allocated(func() {
+		before := benchtest.CPU(t)
 		_ = connection.Invoke(t.Context(), method, encoded, new(emptypb.Empty)) // a refusal counts like an answer
-	}) - len(wire)
+		cpu = benchtest.CPU(t) - before
+	})
+	return allocated - len(wire), cpu
 }
 
 // TestN1_NoAnonymousCallIsCostly calls every public unary method of a running network. The tests of package rpcserver
-// cover decoding; this one adds the handlers.
+// cover decoding; this one adds the handlers. With -v it prints the costs of the costlyRequests.
 func TestN1_NoAnonymousCallIsCostly(t *testing.T) {
 	testtier.Integration(t)
 	n, _, err := LoadOrCreate(t.TempDir(), time.Now())
@@ -133,7 +187,11 @@ func TestN1_NoAnonymousCallIsCostly(t *testing.T) {
 		}
 	}()
 
-	costly := costlyRequests()
+	network, err := digest.Parse(n.NetworkID)
+	if err != nil {
+		t.Fatal(err)
+	}
+	costly := costlyRequests(t, network)
 	for role, lists := range map[recordv1.Role][]rpcserver.Allow{
 		recordv1.Role_ROLE_REPLICA:  {callers.Ledger()},
 		recordv1.Role_ROLE_ENDORSER: {callers.Compute()},
@@ -148,8 +206,11 @@ func TestN1_NoAnonymousCallIsCostly(t *testing.T) {
 		for method, request := range publicMethods(t, lists) {
 			for _, requests := range []map[string]proto.Message{stretched(request), costly[method]} {
 				for name, m := range requests {
-					limit := cmp.Or(aboveTheGoal[name], goalBytes)
-					if cost := allocatedBy(t, connection, method, m); cost > limit {
+					cost, cpu := costOf(t, connection, method, m)
+					if costly[method][name] != nil {
+						t.Logf("%s, %s: %d MB, %d ms of CPU", path.Base(method), name, cost/1e6, cpu.Milliseconds())
+					}
+					if limit := cmp.Or(aboveTheGoal[name], goalBytes); cost > limit {
 						t.Errorf("%s, %s: allocated %d bytes, want at most %d", method, name, cost, limit)
 					}
 				}

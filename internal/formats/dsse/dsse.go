@@ -68,11 +68,11 @@ var errRepeated = errors.New("a member appears twice, so other programs may read
 
 // members is a Form that fails to decode if a member is repeated. Package json ignores case and takes the last one.
 type members struct {
-	PayloadType once[string] `json:"payloadType"`
-	Payload     once[string] `json:"payload"`
+	PayloadType once[skipped] `json:"payloadType"`
+	Payload     once[skipped] `json:"payload"`
 	Signatures  once[[]struct {
-		KeyID once[string] `json:"keyid"`
-		Sig   once[string] `json:"sig"`
+		KeyID once[skipped] `json:"keyid"`
+		Sig   once[skipped] `json:"sig"`
 	}] `json:"signatures"`
 }
 
@@ -87,9 +87,15 @@ func (o *once[T]) UnmarshalJSON(value []byte) error {
 	return json.Unmarshal(value, new(T))
 }
 
+// skipped is a value that is not decoded, because Form has it already.
+type skipped struct{}
+
+func (*skipped) UnmarshalJSON([]byte) error { return nil }
+
+var standardAlphabet = strings.NewReplacer("-", "+", "_", "/")
+
 func anyBase64(text string) ([]byte, bool) {
-	text = strings.NewReplacer("-", "+", "_", "/").Replace(strings.TrimRight(text, "="))
-	b, err := base64.RawStdEncoding.DecodeString(text)
+	b, err := base64.RawStdEncoding.DecodeString(standardAlphabet.Replace(strings.TrimRight(text, "=")))
 	return b, err == nil
 }
 
