@@ -34,8 +34,8 @@ func (e *EncryptedError) Error() string {
 	case OpenSSHLabel:
 		command = "install -m 600 %s NEW && ssh-keygen -p -N '' -f NEW"
 	}
-	return fmt.Sprintf(`%s is encrypted, but no passphrase can be entered here; "%s" decrypts it`,
-		e.path, fmt.Sprintf(command, shell.Path(e.path)))
+	command = fmt.Sprintf(command, shell.Path(e.path))
+	return e.path + ` is encrypted, but no passphrase can be entered here; "` + command + `" decrypts it`
 }
 
 // PrivateKey returns the file's only key, of any kind. For an encrypted key the error is an *EncryptedError, whatever
