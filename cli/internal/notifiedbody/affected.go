@@ -160,7 +160,8 @@ func runAffected(ctx context.Context, a *base.App, r *affectedRun) error {
 	if errors.Is(err, affected.ErrNothing) {
 		a.SayTrust(&r.Trust)
 		if opened.Replaced {
-			return base.Undecided(ctx, errors.Join(err, errors.New(blocks.Unconfirmed)))
+			unconfirmed := errors.New(blocks.Unconfirmed) //nolint:staticcheck // a notice that has its own line.
+			return base.Undecided(ctx, errors.Join(err, unconfirmed))
 		}
 		a.Say("no measurement is affected as of %s: %v", notation.Second(opened.Ledger.AsOfUnixNano), err)
 		return nil

@@ -80,7 +80,7 @@ var (
 // Lengths of rows.
 const (
 	lengthWords = `duration|length|resolution|granularity|duracao|duracion|duree|durata|dauer|duur|varighe[dt]|` +
-		`varaktighet|kesto|resolucao|resolucion|risoluzione|aufloe?sung|resolutie|[ou]pp?losning|resoluutio|` +
+		`varaktighet|kesto|resoluc(?:ao|ion)|risoluzione|aufloe?sung|resolutie|[ou]pp?losning|resoluutio|` +
 		`interval+(?:lae?nge|lengte|dauer|duur)|messperiode`
 	rowWords = `interval+[eo]?|(?:time )?period[eo]?|read(?:ing)?|measurement|sampl(?:e|ing)|time|row`
 )
