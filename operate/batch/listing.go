@@ -59,8 +59,8 @@ func isExported(cell, recorded string) bool {
 // escapedCharacter matches what an export writes for a control character.
 var escapedCharacter = regexp.MustCompile(`\\u\{[0-9a-f]+\}`)
 
-// freeText returns a cell that is recorded as it is written. In a listing, it records a fault for an escaped character,
-// which may stand for that character or for itself.
+// freeText returns a cell that is recorded as it is written. In a listing, it records a fault for an escaped
+// character, which may stand for that character or for itself.
 func (l *line) freeText(name string) string {
 	text := l.text(name)
 	if escaped := escapedCharacter.FindString(text); escaped != "" && l.listing {

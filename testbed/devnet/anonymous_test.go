@@ -75,8 +75,8 @@ func stretched(request protoreflect.MessageDescriptor) map[string]proto.Message 
 	return requests
 }
 
-// allTrials returns approvals that make the service use up its trials of signatures. Any caller can do that, because an
-// approval names the key of its manufacturer.
+// allTrials returns approvals that make the service use up its trials of signatures. Any caller can do that, because
+// an approval names the key of its manufacturer.
 func allTrials(t *testing.T, network digest.Digest) proto.Message {
 	manufacturer := testrand.ECDSA(t, elliptic.P256())
 	key, err := statement.VerifierKey(manufacturer.Public())
@@ -86,7 +86,8 @@ func allTrials(t *testing.T, network digest.Digest) proto.Message {
 	request := new(approvalv1.SubmitStatementsRequest)
 	for i := range 8192 / envelope.MaxSignatures {
 		terms := statement.Approval(statement.Place{NetworkID: network, Sequence: 1}, time.Now(),
-			instrument.Default().Current(), NotifiedBody, Manufacturer, key, policy.Organisation(EndorsingOrganisations()[0]), network)
+			instrument.Default().Current(), NotifiedBody, Manufacturer, key,
+			policy.Organisation(EndorsingOrganisations()[0]), network)
 		terms.Module = digest.Of(digest.Statement, []byte{byte(i)})
 		payload, err := terms.Encode()
 		if err != nil {

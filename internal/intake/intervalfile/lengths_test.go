@@ -102,8 +102,9 @@ func TestLengthsWithOtherFlags(t *testing.T) {
 	}{
 		"too many columns": {withLengths(strings.Repeat("Duration;", maxSeries)+"Duration",
 			"00="+strings.Repeat("900;", maxSeries)+"900"), Options{}, "more than 100 columns"},
-		"a title in ISO 8601":                {"Resolution: PT5M\n" + head + first, Options{}, "line 3 covers 5 min"},
-		"a title in seconds":                 {"Interval length (s),3600\n" + head + first, Options{}, "line 3 covers 60 min"},
+		"a title in ISO 8601": {"Resolution: PT5M\n" + head + first, Options{}, "line 3 covers 5 min"},
+		"a title in seconds": {"Interval length (s),3600\n" + head + first, Options{},
+			"line 3 covers 60 min"},
 		"a title with the document's period": {"Duration: P1D\n" + head + first, Options{}, "[00=1]"},
 		"no flags":                           {withLengths("Duration", "00=900|15=900"), Options{}, "[00=1 15=1]"},
 		"an ignored column": {withLengths("Duration", "00=900|15=300"),

@@ -448,8 +448,8 @@ func (r *reader) checkEnd(t *row, wall time.Time, last walltime.Stamp, order wal
 	return nil
 }
 
-// isWhole reports whether a row that ends d after its start is one interval. Some tables end a quarter hour at 00:14 or
-// 00:14:59.
+// isWhole reports whether a row that ends d after its start is one interval. Some tables end a quarter hour at 00:14
+// or 00:14:59.
 func (r *reader) isWhole(d time.Duration) bool {
 	return d <= r.length() && d >= r.length()-time.Minute && d > r.length()/2
 }

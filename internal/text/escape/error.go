@@ -11,8 +11,8 @@ type multilineError interface {
 	Lines() []string
 }
 
-// Error returns the text of err with only the line breaks of its layout: those between joined errors, and those between
-// the results of a method "Lines() []string". Any other line break may come from a file, its name or a node, and is
+// Error returns the text of err with only the line breaks of its layout: those between joined errors, and those
+// between the results of a method "Lines() []string". Any other may come from a file, its name or a node, and is
 // written in hexadecimal. The remaining characters are left to [Lines].
 //
 //nolint:errorlint // each error of the tree has its own part of the text.
@@ -62,8 +62,8 @@ func joinLines[T any](items []T, format func(T) string) string {
 	return strings.Join(lines, "\n")
 }
 
-// LaidOut returns an error that wraps err, and all of whose line breaks Error keeps. Users' text in err must be escaped
-// already.
+// LaidOut returns an error that wraps err, and all of whose line breaks Error keeps. Users' text in err must be
+// escaped already.
 func LaidOut(err error) error { return laidOut{err} }
 
 type laidOut struct{ error }

@@ -79,7 +79,7 @@ func (s *Store) Backup(ctx context.Context, have Held, give Give) (Copied, error
 		Cold: t.cold, Dropped: t.dropped, ColdRecords: t.moved.segments, TailBytes: t.end.offset}, nil
 }
 
-// hasFile reports whether a packed segment's file of kind k is still in the store: neither in cold storage nor expired.
+// hasFile reports whether a packed segment's file of kind k is still in the store, and not cold or expired.
 func (t *tip) hasFile(segment uint32, k kind) bool {
 	if k == kindRawVector {
 		return segment > max(t.cold, t.dropped)
