@@ -39,7 +39,7 @@ func (t *trial) sendStrangersTable(m *signingMeter, rows []row) {
 	delete(t.answers, "--renumbered")
 	signed := len(m.signed)
 	truthful := t.attempts
-	t.send(m, files)
+	t.send(m, files, nil)
 	t.attempts = truthful
 	if len(m.signed) > signed {
 		t.fault = &fault{"another meter's table is signed", "the meter's number is " + own}

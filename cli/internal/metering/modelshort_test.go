@@ -55,7 +55,7 @@ func (h *household) divideInterval() (spans []span) {
 // addLengthColumn adds a column that states the length of each row. A table needs one only if some rows are short.
 func (h *household) addLengthColumn() {
 	if h.quirk("a column has the period of the document", 15) {
-		h.addColumn("Span", func(row) string { return "P1D" })
+		h.periodColumn = h.addColumn("Span", func(row) string { return "P1D" })
 	}
 	if h.spans == nil && !h.quirk("whole rows state their length", 6) {
 		return

@@ -32,6 +32,7 @@ type household struct {
 	spans       [][]span   // of the rows of each slot; nil if no row is short
 
 	addLengthUnit func() // edits the heading of the lengths; nil if there is no need
+	periodColumn  string // the number of the column that has the period of the document, if there is one
 
 	emptyIsZero   bool // a cell without energy is empty
 	split         bool // each direction has separate files

@@ -104,7 +104,7 @@ func (t *trial) sendAndCheck(rows []row) {
 	files := t.write(rows, "")
 	for _, m := range t.meters {
 		if slices.ContainsFunc(rows, func(r row) bool { return r.meter == m.index && r.state < blank }) {
-			t.send(m, files)
+			t.send(m, files, t.answersAboutPeriod(m, rows))
 		}
 	}
 	t.fault = t.checkBills()
@@ -115,8 +115,24 @@ func (t *trial) sendAndCheck(rows []row) {
 	}
 }
 
-// send runs the command until it succeeds, or until the user has no answer to its refusal.
-func (t *trial) send(m *signingMeter, files []metering.File) {
+// answersAboutPeriod returns the arguments that dismiss the period of the document, if the rows have only one interval
+// of a meter. Nothing then shows that the period is not the length of a row, so the command must ask.
+func (t *trial) answersAboutPeriod(m *signingMeter, rows []row) []string {
+	intervals := make(map[int]bool)
+	for _, r := range rows {
+		if r.meter == m.index {
+			intervals[r.index] = true
+		}
+	}
+	if t.periodColumn == "" || len(intervals) != 1 {
+		return nil
+	}
+	return []string{"--ignore-column", t.periodColumn}
+}
+
+// send runs the command until it succeeds, or until the user has no answer to its refusal. aboutPeriod is the result
+// of answersAboutPeriod.
+func (t *trial) send(m *signingMeter, files []metering.File, aboutPeriod []string) {
 	if t.replaced {
 		t.answer("--meter-number", t.meterNumbers[m.index])
 	}
@@ -129,6 +145,11 @@ func (t *trial) send(m *signingMeter, files []metering.File) {
 		if err != nil {
 			if answer := t.answerTo(err, args); answer != nil {
 				args = slices.Concat(args, answer)
+				continue
+			}
+			if aboutPeriod != nil && strings.Contains(err.Error(), "--ignore-column") {
+				args = slices.Concat(args, aboutPeriod)
+				aboutPeriod = nil
 				continue
 			}
 			t.refusal = err
