@@ -49,7 +49,7 @@ func FuzzExpand(f *testing.F) {
 			want, wantErr = io.ReadAll(io.LimitReader(r, limit+1))
 		}
 		switch {
-		case wantErr != nil:
+		case wantErr != nil || hasReservedFlags(compressed):
 			if len(got) > limit || (err != nil && reason.Of(err) == "") {
 				t.Fatalf("invalid gzip: got %d bytes and %v", len(got), err)
 			}
@@ -61,6 +61,18 @@ func FuzzExpand(f *testing.F) {
 			t.Fatalf("got %d bytes and %v after announcing %d, want %d bytes", len(got), err, announced, len(want))
 		}
 	})
+}
+
+// hasReservedFlags reports whether a header of a gzip file may have a reserved flag. RFC 1952, section 2.3.1.2,
+// requires an error for that, but the standard library ignores it.
+func hasReservedFlags(compressed []byte) bool {
+	const reserved = 0xe0
+	for _, afterMagic := range bytes.Split(compressed, []byte("\x1f\x8b\x08"))[1:] {
+		if len(afterMagic) > 0 && afterMagic[0]&reserved != 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // listed returns the number of elements in all lists of a decoded message.
