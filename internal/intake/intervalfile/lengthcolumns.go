@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 )
 
 // This file finds the columns that state the lengths of rows, and reads their cells.
@@ -19,6 +20,9 @@ const (
 )
 
 const minutesOfShortestDay = 23 * 60
+
+// namedLengths has the minutes of folded words in a column of lengths.
+var namedLengths = map[string]int64{"quarter hourly": 15, "half hourly": 30, "hourly": 60, "daily": 24 * 60}
 
 var (
 	// lengthCell matches a length such as "15 min" or PT1H30M. The groups are minutes, or else the days, hours,
@@ -95,10 +99,25 @@ func (col *column) minutesOf(cell string) int64 {
 		return minutes
 	}
 	number, unit, ok := splitLength(cell)
-	if unit = cmp.Or(unit, col.timeUnit); !ok || unit == 0 {
+	if !ok {
+		return col.minutesOfWords(cell)
+	}
+	if unit = cmp.Or(unit, col.timeUnit); unit == 0 {
 		return 0
 	}
 	return wholeMinutes(number, unit)
+}
+
+// minutesOfWords is like minutesOf for a cell without a number. An unknown word is an odd length if the column's cells
+// differ, because some rows may then be shorter than their times suggest.
+func (col *column) minutesOfWords(cell string) int64 {
+	if minutes, known := namedLengths[fold(cell)]; known {
+		return minutes
+	}
+	if len(col.texts) > 1 && strings.ContainsFunc(cell, unicode.IsLetter) {
+		return oddLength
+	}
+	return 0
 }
 
 // announcesLengths reports whether folded words are a heading or a label of lengths, and returns their unit or 0.
@@ -139,7 +158,9 @@ func (r *reader) findLengthColumns() error {
 			continue
 		}
 		col.timeUnit = unit
-		col.hasLengths = slices.ContainsFunc(col.texts, func(cell string) bool { return !isZero(cell) })
+		col.hasLengths = slices.ContainsFunc(col.texts, func(cell string) bool {
+			return !isZero(cell) || col.minutesOfWords(cell) != 0
+		})
 		if col.hasLengths {
 			col.use(roleLength)
 			found++

@@ -52,6 +52,14 @@ func TestColumnsOfLengths(t *testing.T) {
 		{"Step", "00=PT15M|15=PT30S", `"PT30S" as the length of line 3`},
 		{"Resolution;Duration (s)", "00=PT15M;900|15=PT15M;300", "state different lengths"},
 
+		// A word states the length.
+		{"Resolution", "00=quarter-hourly|15=Quarter hourly", "[00=1 15=1]"},
+		{"Resolution", "00=quarter-hourly|15=hourly", "covers 60 min"},
+		{"Resolution", "00=half-hourly|30=half-hourly", "covers 30 min"},
+		{"Resolution", "00=Viertelstunde|15=Stunde", `"Viertelstunde" as the length of line 2`},
+		{"Resolution", "00=Viertelstunde|15=Viertelstunde", "[00=1 15=1]"},
+		{"Tariff", "00=hourly|15=hourly", "[00=1 15=1]"},
+
 		// Nothing states the unit.
 		{"Duration", "00=900|15=900", "[00=1 15=1]"},
 		{"Duration", "00=15:00|15=15:00", "[00=1 15=1]"},
