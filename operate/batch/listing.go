@@ -48,8 +48,8 @@ func listingColumns(wanted []string) []string {
 	return slices.Concat([]string{"algorithm", "parameters"}, wanted)
 }
 
-// isExported reports whether the text of a cell is what remains of a recorded text after it was exported, as CSV or as
-// a workbook, and read again.
+// isExported reports whether the text of a cell equals a recorded text that was exported, as CSV or as a workbook, and
+// read again.
 func isExported(cell, recorded string) bool {
 	return cell == tidy(recorded) ||
 		cell == table.Unguard(tidy(table.Guard(recorded))) ||

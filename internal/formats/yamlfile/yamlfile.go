@@ -17,8 +17,8 @@ import (
 // maxKeys limits the keys of one mapping, because the library compares every two of them.
 const maxKeys = 4096
 
-// mappingItems is what a mapping counts as, beside its keys. It becomes a struct, each of whose fields may be missing
-// and cause an error.
+// mappingItems is the cost of a mapping without its keys. A mapping becomes a struct, each of whose fields may be
+// missing and cause an error.
 const mappingItems = 4
 
 // A LimitError reports that a file is beyond a limit. Its syntax may be correct.
@@ -80,7 +80,7 @@ func countItems(text []byte) (items int) {
 	return items
 }
 
-// expansion is what remains of a document's allowances while its aliases are followed.
+// expansion tracks a document's remaining allowances while its aliases are followed.
 type expansion struct {
 	itemsLeft, bytesLeft int
 	active               map[*yaml.Node]bool // the anchors that are being followed

@@ -8,7 +8,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/interval"
 )
 
-// A value is what a series has for one time. Power is in microwatts until integrate converts it. The fields are narrow
+// A value is one entry of a series. Power is in microwatts until integrate converts it. The fields are narrow
 // because a table has millions of values.
 type value struct {
 	counts   uint64

@@ -260,7 +260,8 @@ func (t *Table) add(line int, cells []workbook.Cell) {
 
 // keep appends a row unless it is empty or a comment.
 func (t *Table) keep(r row) {
-	if r.width() > 1 || r.width() == 1 && !strings.HasPrefix(r.cell(0).Text, "#") {
+	isComment := r.width() == 1 && strings.HasPrefix(r.cell(0).Text, "#")
+	if r.width() > 0 && !isComment {
 		t.rows = append(t.rows, r)
 	}
 }
