@@ -73,6 +73,7 @@ func TestTraps(t *testing.T) {
 		{"__assert_fail", nil, unreachable, "an assert failed"},
 		{"abort", nil, unreachable, "abort was called"},
 		{"call_indirect", nil, unreachable, "a call through a function pointer"},
+		{"call_indirect.recursion", nil, unreachable, "recursion through a function pointer"},
 		{"i32.trunc_f64_s", nil, unreachable, "a NaN"},
 		{"i64.trunc_f32_u", nil, unreachable, "a NaN"},
 		{"memory.copy", nil, unreachable, outside},

@@ -51,6 +51,9 @@ func (t *trace) explainTrap() explanation {
 	case name == "call_indirect":
 		return explanation{"a call through a function pointer that is null or has the wrong type",
 			"set the pointer before the call, and do not cast it to another type"}
+	case name == "call_indirect.recursion":
+		return explanation{"recursion through a function pointer: a function was called while it was still active",
+			"replace the recursion by a loop; if a helper such as a root finder is nested, give each level its own"}
 	case name == "lacre_check_heap":
 		return explanation{"the heap was exhausted, but the module went on and returned VALID",
 			"check what malloc returns, and allocate less; a module has 4 MiB of memory in all"}
