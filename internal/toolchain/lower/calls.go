@@ -1,10 +1,8 @@
 package lower
 
 import (
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 )
 
 // dispatcherName is the name of the functions that replace call_indirect.
@@ -54,63 +52,5 @@ func newDispatcher(s signature, slots []uint32, table map[uint32]*function) *fun
 	code = append(code, instruction{op: opUnreachable}, end)
 
 	s.params += string(rune(i32))
-	return &function{name: dispatcherName, signature: s, code: code}
-}
-
-// keepReachable removes the functions that no export can reach, and refuses recursion among the others.
-func keepReachable(m *module) error {
-	reached := map[*function]bool{}
-	onPath := map[*function]bool{}
-	var path []*function
-	var visit func(f *function) error
-	visit = func(f *function) error {
-		if onPath[f] {
-			return recursionError(append(path[slices.Index(path, f):], f))
-		}
-		if reached[f] {
-			return nil
-		}
-		reached[f] = true
-		onPath[f] = true
-		path = append(path, f)
-		for _, in := range f.code {
-			if in.op != opCall {
-				continue
-			}
-			if err := visit(in.callee); err != nil {
-				return err
-			}
-		}
-		path = path[:len(path)-1]
-		onPath[f] = false
-		return nil
-	}
-
-	for _, e := range m.exports {
-		if e.function == nil {
-			continue
-		}
-		if err := visit(e.function); err != nil {
-			return err
-		}
-	}
-	m.functions = slices.DeleteFunc(m.functions, func(f *function) bool { return !reached[f] })
-	return nil
-}
-
-// recursionError describes a cycle of calls, whose first and last functions are the same.
-func recursionError(cycle []*function) error {
-	remedy := "replace the recursion by a loop"
-	var names []string
-	for _, f := range cycle {
-		if f.name != dispatcherName {
-			names = append(names, f.String())
-			continue
-		}
-		names = append(names, "a function pointer")
-		remedy = "a pointer counts as a call of every function of its type whose address is taken, so call one of " +
-			"these directly, or give it another type"
-	}
-	return fmt.Errorf("the sandbox allows no recursion, but the module has the calls %s; %s",
-		strings.Join(names, " -> "), remedy)
+	return &function{name: dispatcherName, isDispatcher: true, signature: s, code: code}
 }

@@ -131,7 +131,7 @@ var generatedLocals = w.Cat(valueTypes, slices.Repeat([]byte{w.I32}, maxDepth+1)
 // firstHelperType is followed by the other types of helpers, one for each type of result.
 const firstHelperType = w.TypeVoid + 1
 
-func generate(seed, index uint64) []byte {
+func newGenerator(seed, index uint64) *generator {
 	m := w.Minimal()
 	m.MemoryMax = 3
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, index)), operations: operations(), module: m}
@@ -139,6 +139,11 @@ func generate(seed, index uint64) []byte {
 		m.Types = append(m.Types, w.Type{Params: valueTypes, Results: []byte{t}})
 		m.AddGlobal(t, g.constant(t))
 	}
+	return g
+}
+
+func generate(seed, index uint64) []byte {
+	g := newGenerator(seed, index)
 
 	// Only functions without calls are in the table, so there is no recursion.
 	var leaves []int
@@ -150,12 +155,17 @@ func generate(seed, index uint64) []byte {
 	g.helpers = append(g.helpers, g.addFunction(g.anyType()))
 	main := g.addFunction(w.I32)
 
-	var arguments []byte
+	g.module.Functions[w.Measure].Body = w.Cat(g.arguments(), w.Call(main), w.End)
+	return withTable(g.module, g.pointees...)
+}
+
+// arguments returns code that pushes a constant of each type.
+func (g *generator) arguments() []byte {
+	var code []byte
 	for _, t := range valueTypes {
-		arguments = append(arguments, g.constant(t)...)
+		code = append(code, g.constant(t)...)
 	}
-	m.Functions[w.Measure].Body = w.Cat(arguments, w.Call(main), w.End)
-	return withTable(m, g.pointees...)
+	return code
 }
 
 func (g *generator) anyType() byte { return valueTypes[g.IntN(len(valueTypes))] }
@@ -289,4 +299,130 @@ func (g *generator) operation(t byte, operand func(byte) []byte) []byte {
 		}
 		return append(code, o.code...)
 	}
+}
+
+// The memory of a dispatching module, above the part that statements use. A table has one byte for each pointer.
+const (
+	constantTables = 512 // one for each type of result; never written
+	mutableTables  = 576 // likewise, but overwritten at run time
+	activeCalls    = 640 // a word for each function
+	tableEntries   = 16
+)
+
+// A dispatchGenerator makes modules whose functions call each other through several levels of pointers.
+type dispatchGenerator struct {
+	*generator
+	results   []byte // of the generated functions, which follow measure
+	recursive bool   // whether a call of an active function is made; otherwise it is skipped
+	callsLeft int    // the index of the global that ends recursion
+}
+
+// generateDispatching returns a module whose call graph usually has cycles through pointers.
+func generateDispatching(seed, index uint64, recursive bool) []byte {
+	g := &dispatchGenerator{generator: newGenerator(seed, index), recursive: recursive}
+	g.callsLeft = g.module.AddGlobal(w.I32, w.I32Const(1+g.Int32N(200)))
+	types := []byte{g.anyType(), g.anyType()}
+	for i := range 2 + g.IntN(7) {
+		g.results = append(g.results, types[g.IntN(len(types))])
+		if i == 0 || g.IntN(4) != 0 {
+			g.pointees = append(g.pointees, w.Measure+1+i)
+		}
+	}
+
+	var tables []byte
+	for _, t := range slices.Concat(valueTypes, valueTypes) {
+		for range tableEntries {
+			tables = append(tables, byte(g.slot(t)))
+		}
+	}
+	g.module.Data = []w.Data{{Offset: constantTables, Bytes: tables}}
+	for range g.results {
+		g.addDispatchingFunction()
+	}
+
+	var body []byte
+	for range 4 {
+		body = w.Cat(body, g.arguments(), w.Call(g.anyFunction()), w.Op(0x1a))
+	}
+	g.module.Functions[w.Measure].Body = w.Cat(body, w.GlobalGet(g.callsLeft), w.End)
+	return withTable(g.module, g.pointees...)
+}
+
+func (g *dispatchGenerator) anyFunction() int        { return w.Measure + 1 + g.IntN(len(g.results)) }
+func (g *dispatchGenerator) resultOf(index int) byte { return g.results[index-w.Measure-1] }
+
+// slot returns a pointer to a function with a result of type t, or null if there is none.
+func (g *dispatchGenerator) slot(t byte) int32 {
+	for _, i := range g.Perm(len(g.pointees)) {
+		if g.resultOf(g.pointees[i]) == t {
+			return int32(1 + i)
+		}
+	}
+	return 0
+}
+
+// addDispatchingFunction adds a function that counts its active calls in memory. It calls only earlier functions
+// directly, so every cycle passes through a pointer.
+func (g *dispatchGenerator) addDispatchingFunction() {
+	index := len(g.module.Functions)
+	counter := w.I32Const(g.counterOf(index))
+	count := func(change int32) []byte {
+		return w.Cat(counter, counter, w.Store(0x28, 0, 0), w.I32Const(change), w.Op(0x6a), w.Store(0x36, 0, 0))
+	}
+
+	body := w.Cat(count(1), g.statement(0))
+	for range g.IntN(4) {
+		callee := g.anyFunction()
+		if callee < index && g.IntN(2) == 0 {
+			body = append(body, g.guarded(w.I32Const(g.counterOf(callee)), g.resultOf(callee), w.Call(callee))...)
+		} else {
+			body = append(body, g.callThroughPointer()...)
+		}
+	}
+	result := g.resultOf(index)
+	g.module.AddFunction(firstHelperType+rank(result), generatedLocals, body, count(-1), g.expression(result, 1), w.End)
+}
+
+// counterOf returns the address of a function's count of active calls. Those in the table come first, by their slots.
+func (g *dispatchGenerator) counterOf(index int) int32 {
+	if i := slices.Index(g.pointees, index); i >= 0 {
+		return int32(activeCalls + 4*(1+i))
+	}
+	return int32(activeCalls + 4*(tableEntries+index))
+}
+
+// callThroughPointer calls through a constant, or through an entry of a table that is chosen at run time.
+func (g *dispatchGenerator) callThroughPointer() []byte {
+	const pointer = firstCounter // statement(0) has no loops
+	t := g.resultOf(g.pointees[g.IntN(len(g.pointees))])
+	entry := w.Cat(w.GlobalGet(g.callsLeft), w.I32Const(tableEntries-1), w.Op(0x71))
+	table := uint32(tableEntries * rank(t))
+
+	var load []byte
+	switch g.IntN(5) {
+	case 0:
+		load = w.I32Const(g.slot(t))
+	case 1, 2:
+		load = w.Cat(entry, w.Store(0x2d, 0, constantTables+table))
+	default:
+		changed := w.I32Const(g.Int32N(tableEntries))
+		change := w.Cat(changed, w.I32Const(g.slot(t)), w.Store(0x3a, 0, mutableTables+table))
+		load = w.Cat(change, entry, w.Store(0x2d, 0, mutableTables+table))
+	}
+	if g.IntN(50) == 0 {
+		load = w.I32Const(int32(g.IntN(len(g.pointees) + 2))) // perhaps null, or of another type
+	}
+	counter := w.Cat(w.Get(pointer), w.I32Const(4), w.Op(0x6c), w.I32Const(activeCalls), w.Op(0x6a))
+	through := w.Cat(w.Get(pointer), callIndirect(firstHelperType+rank(t)))
+	return w.Cat(load, w.Set(pointer), g.guarded(counter, t, through))
+}
+
+// guarded makes a call and stores its result of type t, if calls are left. counter pushes the callee's counterOf.
+func (g *dispatchGenerator) guarded(counter []byte, t byte, call []byte) []byte {
+	allowed := w.Cat(w.GlobalGet(g.callsLeft), w.I32Const(0), w.Op(0x4a))
+	if !g.recursive {
+		allowed = w.Cat(allowed, counter, w.Store(0x28, 0, 0), w.Op(0x45, 0x71))
+	}
+	countDown := w.Cat(w.GlobalGet(g.callsLeft), w.I32Const(1), w.Op(0x6b), w.GlobalSet(g.callsLeft))
+	return w.Cat(allowed, w.Block(0x04, w.Void, countDown, g.store(t, w.Cat(g.arguments(), call))))
 }

@@ -2,13 +2,14 @@
 // pointers or growing memory. It runs when a module is built. No verifier or service uses it, and none trusts it:
 // they check and run its output like any other module.
 //
-// Source: docs/reference/lowering.md; ADR 67.
+// Source: docs/reference/lowering.md; ADRs 67 and 82.
 //
 // Invariants:
 //   - The output depends only on the input's bytes.
 //   - The output satisfies the profile.
-//   - The output computes the same bits as the input and traps where it traps, with two exceptions. Arithmetic returns
-//     one fixed NaN, and memory that the module could grow into is accessible from the start.
+//   - The output computes the same bits as the input and traps where it traps, with three exceptions. Arithmetic
+//     returns one fixed NaN, memory that the module could grow into is accessible from the start, and a call may trap
+//     once a function has been entered while it was already active.
 package lower
 
 import (
@@ -44,17 +45,19 @@ func Module(compiled []byte) (*Lowered, error) {
 	m.exports = slices.DeleteFunc(m.exports, func(e export) bool { return !slices.Contains(abiExports, e.name) })
 	replaceIndirectCalls(m)
 	replaceFloats(m, library)
-	if err := keepReachable(m); err != nil {
+	keepReachable(m)
+	if err := refuseDirectRecursion(m); err != nil {
 		return nil, err
 	}
 	fixMemory(m)
+	if err := unrollCycles(m); err != nil {
+		return nil, err
+	}
 	if err := checkProfile(m); err != nil {
 		return nil, err
 	}
 	inlineRoutines(m)
-	if err := keepReachable(m); err != nil {
-		return nil, err
-	}
+	keepReachable(m)
 
 	return &Lowered{Binary: encode(m), Names: m.names()}, nil
 }

@@ -2,6 +2,7 @@ package lower
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -41,15 +42,24 @@ type outcome struct {
 	memory  string // the part below the output region, where the tests' modules write
 }
 
+func (o outcome) String() string {
+	return fmt.Sprintf("trapped %t, result %d, memory %x", o.trapped, o.result, o.memory)
+}
+
 // interpret calls measure on wazero's interpreter, which implements floating point and function pointers natively.
 func interpret(t *testing.T, module []byte) outcome {
 	t.Helper()
-	runtime := wazero.NewRuntimeWithConfig(t.Context(), wazero.NewRuntimeConfigInterpreter())
-	defer runtime.Close(t.Context())
-	instance, err := runtime.Instantiate(t.Context(), module)
+	return interpretIn(t.Context(), t, module)
+}
+
+func interpretIn(ctx context.Context, t *testing.T, module []byte) outcome {
+	t.Helper()
+	runtime := wazero.NewRuntimeWithConfig(ctx, wazero.NewRuntimeConfigInterpreter())
+	defer runtime.Close(ctx)
+	instance, err := runtime.Instantiate(ctx, module)
 	check(t, err)
 
-	results, err := instance.ExportedFunction(profile.ExportMeasure).Call(t.Context(), 0)
+	results, err := instance.ExportedFunction(profile.ExportMeasure).Call(ctx, 0)
 	memory, _ := instance.Memory().Read(0, w.OutputPtr)
 	if err != nil {
 		return outcome{trapped: true, memory: string(memory)}
@@ -63,8 +73,7 @@ func compare(t *testing.T, name string, compiled []byte) outcome {
 	before := interpret(t, compiled)
 	after := interpret(t, mustLower(t, compiled).Binary)
 	if before != after {
-		t.Fatalf("%s:\nbefore: trapped %t, result %d, memory %x\nafter:  trapped %t, result %d, memory %x",
-			name, before.trapped, before.result, before.memory, after.trapped, after.result, after.memory)
+		t.Fatalf("%s:\nbefore: %s\nafter:  %s", name, before, after)
 	}
 	return before
 }
@@ -154,8 +163,11 @@ func TestBuiltInModulesKeepTheirBytes(t *testing.T) {
 
 func TestLoweringIsRepeatable(t *testing.T) {
 	seed := testseed.New(t)
-	for index := range uint64(20) {
+	for index := range uint64(40) {
 		compiled := generate(seed, index)
+		if index%2 == 0 {
+			compiled = generateDispatching(seed, index, true)
+		}
 		original := slices.Clone(compiled)
 		if !bytes.Equal(mustLower(t, compiled).Binary, mustLower(t, compiled).Binary) {
 			t.Errorf("module %d gives two different results", index)
@@ -183,7 +195,7 @@ func TestTheBytesDoNotChangeUnnoticed(t *testing.T) {
 func named(module []byte, names ...string) []byte {
 	entries := w.U(uint64(len(names)))
 	for i, name := range names {
-		entries = w.Cat(entries, w.U(uint64(w.Measure+i)), w.Vec([]byte(name)))
+		entries = append(entries, w.Cat(w.U(uint64(w.Measure+i)), w.Vec([]byte(name)))...)
 	}
 	section := w.Custom("name", w.Cat([]byte{1}, w.Vec(entries)))
 	return w.Cat(module, []byte{section.ID}, w.Vec(section.Content))
@@ -214,7 +226,8 @@ type refusal struct {
 func refusals() []refusal {
 	recursive := w.WithMeasure(nil, w.Call(w.Measure+1), w.End)
 	recursive.AddFunction(w.TypeGetter, nil, w.Call(w.Measure+1), w.End)
-	pointing := w.WithMeasure(nil, w.Get(0), w.Get(0), callIndirect(w.TypeMeasure), w.End)
+	behindPointer := w.WithMeasure(nil, w.Get(0), callIndirect(w.TypeGetter), w.End)
+	behindPointer.AddFunction(w.TypeGetter, nil, w.I32Const(1), callIndirect(w.TypeGetter), w.Call(w.Measure+1), w.End)
 	printf := w.Cat([]byte{1}, w.Vec([]byte("wasi")), w.Vec([]byte("fd_write\n")), []byte{0, 0})
 	body := func(code ...byte) []byte { return w.WithMeasure(nil, code, w.End).Encode() }
 	minimal := w.Minimal().Encode()
@@ -226,7 +239,8 @@ func refusals() []refusal {
 		{[]byte("int main() {}"), "not a WebAssembly module"},
 		{minimal[:len(minimal)-1], "ends too early"},
 		{named(recursive.Encode(), "measure", "factorial"), `"factorial" -> "factorial"; replace the recursion`},
-		{withTable(pointing, w.Measure), "function 5 -> a function pointer -> function 5"},
+		{withTable(behindPointer, w.Measure+1), "function 6 -> function 6; replace the recursion"},
+		{pointerChain(20, nil), "function 6 -> a function pointer -> function 6 look like recursion"},
 		{withSection(w.Section{ID: profile.SectionImport, Content: printf}), `imports "fd_write\n"`},
 		{withSection(w.Section{ID: profile.SectionStart, Content: []byte{0}}), "start function"},
 		{reactor.Encode(), "to run its constructors"},
@@ -269,6 +283,7 @@ func FuzzModule(f *testing.F) {
 	}
 	for index := range uint64(4) {
 		f.Add(named(generate(1, index), "measure", "first"))
+		f.Add(generateDispatching(1, index, true))
 	}
 	f.Fuzz(func(t *testing.T, compiled []byte) {
 		lowered, err := Module(compiled)

@@ -29,12 +29,13 @@ func (m *module) names() []string {
 }
 
 type function struct {
-	name      string // empty if the module has no names
-	position  int    // index in the module that it was read from
-	isRoutine bool   // whether it comes from package routines
-	signature signature
-	locals    []localGroup
-	code      []instruction // with the final end
+	name         string // empty if the module has no names
+	position     int    // index in the module that it was read from
+	isRoutine    bool   // whether it comes from package routines
+	isDispatcher bool   // whether it replaces call_indirect
+	signature    signature
+	locals       []localGroup
+	code         []instruction // with the final end
 }
 
 // String returns the function's name for messages.
