@@ -43,6 +43,8 @@ func (t *trace) explainTrap() explanation {
 		return t.explainAccess()
 	case t.trap != trapUnreachable:
 		return explanation{t.trap, "check the function's code"}
+	case slices.ContainsFunc(t.calls, raisesRustPanic):
+		return rustPanic
 	case slices.ContainsFunc(t.calls, func(f Function) bool { return f.Name == "__assert_fail" }):
 		return explanation{"an assert failed",
 			"correct the code; if a recording can break the condition, return a refusal's code instead"}
