@@ -17,8 +17,13 @@ type usedRow struct {
 	line   int32
 }
 
-// hasBareLengths reports whether the column announces lengths without their unit.
-func (col *column) hasBareLengths() bool { return col.hasLengths && col.timeUnit == 0 }
+// hasBareLengths reports whether the column announces lengths without their unit, or resembles such a column.
+func (col *column) hasBareLengths() bool {
+	if col.hasLengths {
+		return col.timeUnit == 0
+	}
+	return col.resemblesLengths
+}
 
 // usedRows returns the rows of all values in the order of their times, or nil if checkBareLengths needs none.
 func (r *reader) usedRows(all []*series) (used []usedRow) {
@@ -56,13 +61,23 @@ func (r *reader) checkBareLengths(used []usedRow) error {
 			}
 		}
 		if agreeing < len(used) {
-			t := r.rowInLine(used[agreeing].line)
-			return ask(`%s has no unit, and %.40q in line %d may mean that the rows do not cover the meter's %d min: `+
-				`add the unit to the heading, as in "Duration (s)" or "Duration (min)", or give %s if the column is `+
-				`about something else`, r.name(c), t.cell(c), t.Line, r.Minutes, r.ignoreColumn(c))
+			return r.bareLengthError(c, r.rowInLine(used[agreeing].line))
 		}
 	}
 	return nil
+}
+
+// bareLengthError reports that the cell of column c contradicts the times at row t.
+func (r *reader) bareLengthError(c int, t row) error {
+	finding := "has no unit"
+	remedy := "add the unit to the heading"
+	if !r.columns[c].hasLengths {
+		finding = "resembles the lengths of the rows"
+		remedy = "rename the column"
+	}
+	return ask(`%s %s, and %.40q in line %d may mean that the rows do not cover the meter's %d min: %s, as in `+
+		`"Duration (s)" or "Duration (min)", or give %s if the column is about something else`,
+		r.name(c), finding, t.cell(c), t.Line, r.Minutes, remedy, r.ignoreColumn(c))
 }
 
 // isOtherNumber reports whether a cell is a number that cannot be a length from a minute to an hour, such as 0.001.
@@ -108,7 +123,11 @@ func (r *reader) mayCoverInterval(parts []usedRow, c int, unit time.Duration) bo
 	for len(parts) > 0 {
 		var length int64
 		for at := parts[0].minute; len(parts) > 0 && parts[0].minute == at; parts = parts[1:] {
-			number, own, ok := splitLength(r.rowInLine(parts[0].line).cell(c))
+			cell := r.rowInLine(parts[0].line).cell(c)
+			number, own, ok := splitLength(cell)
+			if !ok && r.columns[c].isUnknownWord(cell) {
+				return false
+			}
 			if !ok {
 				continue
 			}

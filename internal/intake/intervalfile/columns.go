@@ -58,9 +58,10 @@ type column struct {
 	declared bool               // it has marks only according to --measured-mark or --skip-mark
 	meanings map[string]meaning // cached by meaningAt
 
-	hasLengths bool          // its heading announces lengths, so they may be plain numbers
-	timeUnit   time.Duration // of those numbers according to the heading, or 0
-	dismissed  bool          // its lengths are not those of the rows
+	resemblesLengths bool          // only its cells suggest lengths
+	hasLengths       bool          // its heading announces lengths, so they may be plain numbers
+	timeUnit         time.Duration // of those numbers according to the heading, or 0
+	dismissed        bool          // its lengths are not those of the rows
 }
 
 // maxDistinct bounds the texts that are kept for a column.

@@ -183,6 +183,7 @@ func readTable(file []byte, o Options) (*Table, error) {
 	stages := []func() error{
 		r.chooseColumns, func() error { return r.checkDensity(len(file)) }, r.declareMarks, r.findUnnamedMeters,
 		r.readNotes, r.readTimes, r.selectMeter, r.checkReplacement, r.settleMarks, r.dismissPeriods,
+		r.findUnnamedLengths,
 	}
 	for _, stage := range stages {
 		if err := stage(); err != nil {

@@ -72,7 +72,7 @@ func timeUnitOf(words string) time.Duration {
 }
 
 // splitLength returns the number in a cell of a column of lengths, and its unit if the cell has one. 00:15 is a
-// quarter, of an hour or of a minute.
+// quarter, of an hour or of a minute, and "hourly" is 60 minutes.
 func splitLength(cell string) (number float64, unit time.Duration, ok bool) {
 	if m := clockCell.FindStringSubmatch(cell); m != nil {
 		sixtieths := float64(60*digitsValue(m[1]) + digitsValue(m[2]))
@@ -83,7 +83,8 @@ func splitLength(cell string) (number float64, unit time.Duration, ok bool) {
 	}
 	m := numberCell.FindStringSubmatch(cell)
 	if m == nil {
-		return 0, 0, false
+		minutes, known := namedLengths[fold(cell)]
+		return float64(minutes), time.Minute, known
 	}
 	number, err := strconv.ParseFloat(strings.Replace(m[1], ",", ".", 1), 64)
 	if m[2] == "" {
@@ -99,25 +100,19 @@ func (col *column) minutesOf(cell string) int64 {
 		return minutes
 	}
 	number, unit, ok := splitLength(cell)
-	if !ok {
-		return col.minutesOfWords(cell)
+	if !ok && col.isUnknownWord(cell) {
+		return oddLength
 	}
-	if unit = cmp.Or(unit, col.timeUnit); unit == 0 {
+	if unit = cmp.Or(unit, col.timeUnit); !ok || unit == 0 {
 		return 0
 	}
 	return wholeMinutes(number, unit)
 }
 
-// minutesOfWords is like minutesOf for a cell without a number. An unknown word is an odd length if the column's cells
-// differ, because some rows may then be shorter than their times suggest.
-func (col *column) minutesOfWords(cell string) int64 {
-	if minutes, known := namedLengths[fold(cell)]; known {
-		return minutes
-	}
-	if len(col.texts) > 1 && strings.ContainsFunc(cell, unicode.IsLetter) {
-		return oddLength
-	}
-	return 0
+// isUnknownWord reports whether a cell that splitLength cannot read may still state a length. That needs a column
+// whose cells differ, because only then may some rows be shorter than their times suggest.
+func (col *column) isUnknownWord(cell string) bool {
+	return len(col.texts) > 1 && minutesIn(cell) == 0 && strings.ContainsFunc(cell, unicode.IsLetter)
 }
 
 // announcesLengths reports whether folded words are a heading or a label of lengths, and returns their unit or 0.
@@ -159,7 +154,7 @@ func (r *reader) findLengthColumns() error {
 		}
 		col.timeUnit = unit
 		col.hasLengths = slices.ContainsFunc(col.texts, func(cell string) bool {
-			return !isZero(cell) || col.minutesOfWords(cell) != 0
+			return !isZero(cell) || isLength(cell) || col.isUnknownWord(cell)
 		})
 		if col.hasLengths {
 			col.use(roleLength)
@@ -210,27 +205,28 @@ func (r *reader) isChosen(t row) bool {
 }
 
 // timesShowShortRows reports whether the rows state their ends, or a chosen row is within one interval of the next.
-func (r *reader) timesShowShortRows() bool {
-	if r.hasEnd {
-		return true
-	}
+func (r *reader) timesShowShortRows() bool { return r.hasEnd || r.shortestStep() <= r.length() }
+
+// shortestStep returns the shortest time between successive chosen rows, or the longest duration if there is none.
+func (r *reader) shortestStep() time.Duration {
+	shortest := time.Duration(math.MaxInt64)
 	var previous time.Time
 	for _, t := range r.body {
 		if !r.isChosen(t) {
 			continue
 		}
-		if step := t.instants[0].Sub(previous).Abs(); step > 0 && step <= r.length() {
-			return true
+		if step := t.instants[0].Sub(previous).Abs(); step > 0 {
+			shortest = min(shortest, step)
 		}
 		previous = t.instants[0]
 	}
-	return false
+	return shortest
 }
 
 // lengthsMayVary reports whether a column states lengths, and has several.
 func (r *reader) lengthsMayVary() bool {
 	return slices.ContainsFunc(r.columns, func(col column) bool {
-		isLength := func(cell string) bool { return minutesIn(cell) != 0 }
-		return len(col.texts) > 1 && (col.hasLengths || slices.ContainsFunc(col.texts, isLength))
+		statesLength := func(cell string) bool { return minutesIn(cell) != 0 }
+		return len(col.texts) > 1 && (col.hasLengths || slices.ContainsFunc(col.texts, statesLength))
 	})
 }

@@ -71,9 +71,10 @@ var (
 	// aboutTimes matches a title such as "Times mark the end of each interval".
 	aboutTimes = anyWord(`(?:start|beginning|end) of (?:the |each )?interval`,
 		`(?:interval|hour) (?:starting|beginning|ending)`)
-	hourHeading   = wholeText(`hour(?: ending| number)?|hora|heure|ora|stunde|uur|timme|tunti`)
-	periodHeading = wholeText(`(?:settlement |trading )?(?:period[eo]?|interval+o?)(?: number)?|position`)
-	zoneHeading   = wholeText(`time ?zone|tz|tids[sz]one?|aikavyohyke|fuso orario`,
+	hourHeading     = wholeText(`hour(?: ending| number)?|hora|heure|ora|stunde|uur|timme|tunti`)
+	periodHeading   = wholeText(`(?:settlement |trading )?(?:period[eo]?|interval+o?)(?: number)?|position`)
+	intervalHeading = wholeText(`(?:time )?interval+[eo]?`)
+	zoneHeading     = wholeText(`time ?zone|tz|tids[sz]one?|aikavyohyke|fuso orario`,
 		`zeitzone|tijdzone|fuso(?: horario)?|zona horaria|fuseau(?: horaire)?`)
 )
 
