@@ -61,7 +61,7 @@ func (f folder) write(name, text string) {
 func (f folder) try(line string) (string, error) {
 	shell := exec.CommandContext(f.Context(), "sh", "-c", line)
 	shell.Dir = f.dir
-	shell.Env = append(os.Environ(), "CC=clang-19", "WASM_LD=", "CFLAGS=", "LACRE=", "STACK_BYTES=")
+	shell.Env = append(os.Environ(), "CC=clang-19", "WASM_LD=", "CFLAGS=", "CHECKS_OFF=", "LACRE=", "STACK_BYTES=")
 	output, err := shell.CombinedOutput()
 	return string(output), err
 }

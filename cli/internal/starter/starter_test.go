@@ -37,7 +37,8 @@ func newFolder(t *testing.T, name string) string {
 // build runs a folder's script from another directory.
 func build(dir string, environment ...string) (string, error) {
 	script := exec.Command("sh", filepath.Join(dir, "build.sh"))
-	script.Env = append(append(os.Environ(), "CC=", "WASM_LD=", "CFLAGS=", "LACRE="), environment...)
+	script.Env = append(os.Environ(), "CC=", "WASM_LD=", "CFLAGS=", "CHECKS_OFF=", "LACRE=")
+	script.Env = append(script.Env, environment...)
 	output, err := script.CombinedOutput()
 	return string(output), err
 }
@@ -123,7 +124,8 @@ func TestBuildReproducesABuiltInModule(t *testing.T) {
 	const source = "../../../algorithms/speed/c/speed.c"
 	dir := newFolder(t, "copy")
 	check(t, os.WriteFile(filepath.Join(dir, "copy.c"), []byte(read(t, source)), 0o600))
-	if output, err := build(dir, "CC=clang-19", "STACK_BYTES=4096"); err != nil {
+	const withoutChecks = "CFLAGS=-fno-sanitize=all -finline-functions"
+	if output, err := build(dir, "CC=clang-19", "STACK_BYTES=4096", withoutChecks); err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
 	check(t, exec.Command("sh", "../../../algorithms/abi/build.sh", source, filepath.Join(dir, "speed.wasm")).Run())

@@ -104,7 +104,7 @@ func (e *examiner) examine(ctx context.Context, call Call, outcome sandbox.Outco
 		if found, err = t.explain(outcome); err != nil {
 			return nil, err
 		}
-		calls = withoutRustPanic(t.calls)
+		calls = withoutHandlers(withoutRustPanic(t.calls))
 	}
 	return &Failure{Outcome: outcome.String(), Cause: found.cause, Calls: calls, Remedy: found.remedy}, nil
 }

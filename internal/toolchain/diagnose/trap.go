@@ -29,10 +29,13 @@ func (t *trace) explain(outcome sandbox.Outcome) (explanation, error) {
 	return explanation{}, errors.New("the traced call did not end as it did in the sandbox")
 }
 
-// explainTrap relies on the names of the functions in the C library and in the starter's lacre_runtime.h, and on those
-// that "lacre module lower" gives to its routines: each is named after the instruction that it replaces.
+// explainTrap relies on the names of the functions in the libraries and in the starter's headers, and on those that
+// "lacre module lower" gives to its routines: each is named after the instruction that it replaces.
 func (t *trace) explainTrap() explanation {
 	name := t.calls[0].Name
+	if found, isCheck := explainCheck(name); isCheck {
+		return found
+	}
 	switch {
 	case t.trap == trapDivisionByZero:
 		return explanation{"an integer division or remainder by zero",
@@ -48,6 +51,12 @@ func (t *trace) explainTrap() explanation {
 	case slices.ContainsFunc(t.calls, func(f Function) bool { return f.Name == "__assert_fail" }):
 		return explanation{"an assert failed",
 			"correct the code; if a recording can break the condition, return a refusal's code instead"}
+	case slices.ContainsFunc(t.calls, isOperatorNew):
+		return explanation{"the heap was exhausted in operator new",
+			"allocate less; a module has 4 MiB of memory in all"}
+	case strings.HasPrefix(name, "__ubsan_handle_divrem_overflow"):
+		return explanation{"an integer division or remainder by zero, or of the smallest integer by -1",
+			"check the operands first, and return a refusal's code if the divisor is zero"}
 	case name == "abort":
 		return explanation{"abort was called", "return a refusal's code instead"}
 	case name == "call_indirect":
@@ -57,7 +66,7 @@ func (t *trace) explainTrap() explanation {
 		return explanation{"recursion through a function pointer: a function was called while it was still active",
 			"replace the recursion by a loop; if a helper such as a root finder is nested, give each level its own"}
 	case name == "lacre_check_heap":
-		return explanation{"the heap was exhausted, but the module went on and returned VALID",
+		return explanation{"the heap was exhausted, but the module went on without the memory",
 			"check what malloc returns, and allocate less; a module has 4 MiB of memory in all"}
 	case strings.HasPrefix(name, "i32.trunc_f"), strings.HasPrefix(name, "i64.trunc_f"),
 		strings.HasPrefix(name, "__ubsan_handle_float_cast_overflow"):
@@ -67,6 +76,8 @@ func (t *trace) explainTrap() explanation {
 	return explanation{"the instruction unreachable, which a failed assert, abort, __builtin_trap and undefined " +
 		"behaviour compile to", "look for these in the function and in those inlined into it"}
 }
+
+func isOperatorNew(f Function) bool { return strings.HasPrefix(f.Name, "operator new") }
 
 // explainAccess explains an access outside memory.
 func (t *trace) explainAccess() explanation {

@@ -3,6 +3,8 @@
 # A source may also be a .cpp file, in C++ without exceptions or run-time type information.
 #
 #   CFLAGS        more options for the compiler, such as -I and -D, quoted as in a shell
+#   CHECKS_OFF    checks to switch off: null, bounds, overflow or shift. NAME applies to all sources, and NAME:PATTERN
+#                 to those that match, as in CHECKS_OFF='shift overflow:vendor/*'. README.md describes the checks.
 #   STACK_BYTES   the size of the stack (default 65536)
 #   WASI_SYSROOT  the folder with wasi-libc's include and lib (default /usr)
 #   CC, WASM_LD   the compiler and the linker
@@ -30,7 +32,9 @@ for source; do
   rm -f "$stem.wasm" "$stem.names.json" # before any failure, so that none leaves an old module
   [ -f "$source" ] || fail "$source does not exist"
 done
-[ -f "$here/lacre_float.h" ] || fail "lacre_float.h is not beside build.sh. Copy it from the same starter folder."
+for header in lacre_float.h lacre_runtime.h lacre_checks.h; do
+  [ -f "$here/$header" ] || fail "$header is not beside build.sh. Copy it from the same starter folder."
+done
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
 
@@ -87,6 +91,53 @@ find_libc() {
   return 1
 }
 
+# applies ENTRY SOURCE succeeds if an entry of CHECKS_OFF applies to the source.
+applies() {
+  # shellcheck disable=SC2254 # the entry has a pattern.
+  case $1 in
+  *:*) case $2 in ${1#*:}) ;; *) return 1 ;; esac ;;
+  esac
+}
+
+# validate_checks_off SOURCE... refuses an entry of CHECKS_OFF that would have no effect.
+validate_checks_off() (
+  set -f
+  for entry in ${CHECKS_OFF:-}; do
+    case ${entry%%:*} in
+    null | bounds | overflow | shift) ;;
+    *) fail "CHECKS_OFF has the unknown check \"${entry%%:*}\"." \
+      "The checks are null, bounds, overflow and shift. Separate them with spaces." ;;
+    esac
+    for source; do
+      if applies "$entry" "$source"; then continue 2; fi
+    done
+    fail "CHECKS_OFF has \"$entry\", but that pattern matches none of the sources: $*"
+  done
+)
+
+# is_on CHECK SOURCE succeeds unless CHECKS_OFF switches the check off for the source.
+is_on() (
+  set -f
+  for entry in ${CHECKS_OFF:-}; do
+    if [ "${entry%%:*}" = "$1" ] && applies "$entry" "$2"; then return 1; fi
+  done
+)
+
+# compile_checked SOURCE OPTION... is like compile, but adds the checks. A cast and a division are always checked. Only
+# functions that are declared inline are inlined, so that a trap can be traced to its function.
+compile_checked() {
+  set -- "$@" -finline-hint-functions -fsanitize=integer-divide-by-zero,signed-integer-overflow
+  if ! is_on overflow "$1"; then
+    set -- "$@" -fsanitize-recover=signed-integer-overflow -DLACRE_WRAPPING -include "$here/lacre_checks.h"
+  fi
+  if is_on null "$1"; then set -- "$@" -fsanitize=null,pointer-overflow; fi
+  if is_on shift "$1"; then set -- "$@" -fsanitize=shift-exponent; fi
+  if is_on bounds "$1"; then set -- "$@" -fsanitize=array-bounds,vla-bound; fi
+  # Without this option, newer compilers do not check an array at the end of a struct, such as input.sample.
+  if [ "$major" -ge 15 ]; then set -- "$@" -fstrict-flex-arrays=1; fi
+  compile "$@"
+}
+
 # compile SOURCE OPTION... compiles one file. -mcpu=mvp excludes the extensions of WebAssembly. Without strength
 # reduction, loops run faster in the sandbox. The bytes must not depend on the folder or on the time. Nor should they
 # depend on this machine's mathematical library, with which the compiler evaluates built-in functions; only C++'s
@@ -102,12 +153,15 @@ compile() {
     set -- "$@" --target=wasm32 -ffreestanding
   fi
   eval "set -- \"\$@\" ${CFLAGS:-}"
-  "$cc" -mcpu=mvp -O2 -mllvm -disable-lsr -fno-builtin -nostdlibinc -Wall -Wextra -I "$here" \
-    -Wno-builtin-macro-redefined -D__FILE__=__FILE_NAME__ -D__BASE_FILE__=__FILE_NAME__ \
+  "$cc" -mcpu=mvp -O2 -mllvm -disable-lsr -fno-builtin -nostdlibinc -Wall -Wextra -Wfloat-conversion \
+    -I "$here" -Wno-builtin-macro-redefined -D__FILE__=__FILE_NAME__ -D__BASE_FILE__=__FILE_NAME__ \
     -D__DATE__='"Jan  1 1970"' -D__TIME__='"00:00:00"' -D__TIMESTAMP__='"Thu Jan  1 00:00:00 1970"' \
     -fsanitize=float-cast-overflow -fsanitize-minimal-runtime -fno-sanitize-recover=all \
-    ${with_runtime:+-include "$here/lacre_runtime.h"} "$@" -fno-fast-math -ffp-contract=off
+    ${with_runtime:+-include "$here/lacre_runtime.h"} "$@" -fno-fast-math -ffp-contract=off -fno-wrapv
 }
+
+# wraps MACRO prints the linker's option for each function that the headers wrap with the macro.
+wraps() { sed -n "s/^$1(\([a-z_]*\),.*/--wrap=\1/p" "$here/lacre_runtime.h" "$here/lacre_checks.h"; }
 
 # link_objects writes linked.wasm. --stack-first puts the stack and the data below the input, as the profile requires.
 link_objects() {
@@ -117,8 +171,11 @@ link_objects() {
     set -- "$@" "$libc"
     builtins=$("$cc" --target="$libc_target" -print-libgcc-file-name)
     if [ -f "$builtins" ]; then set -- "$@" "$builtins"; fi
+    for option in $(wraps WATCH_HEAP); do set -- "$@" "$option"; done
+    if is_on null ""; then
+      for option in $(wraps CHECK_NULL); do set -- "$@" "$option"; done
+    fi
   fi
-  if [ -n "$with_libc" ]; then set -- "$@" --wrap=malloc --wrap=calloc --wrap=realloc --wrap=aligned_alloc; fi
   "$ld" --no-entry --stack-first -z stack-size="${STACK_BYTES:-65536}" --fatal-warnings "$@" -o "$tmp/linked.wasm"
 }
 
@@ -129,17 +186,18 @@ build() {
   for source; do
     number=$((number + 1))
     object=$tmp/$number-${source##*/}.o
-    if compile "$source" -o "$object" -DLACRE_MACROS 2>"$tmp/warnings"; then
+    if compile_checked "$source" -o "$object" -DLACRE_MACROS 2>"$tmp/warnings"; then
       cat "$tmp/warnings" >&2
     else
-      compile "$source" -o "$object" || return 1
+      compile_checked "$source" -o "$object" || return 1
     fi
   done
-  printf '#include "lacre_runtime.h"\n' >"$tmp/runtime.c"
+  printf '#include "lacre_checks.h"\n' >"$tmp/runtime.c"
   (CFLAGS='' && compile "$tmp/runtime.c" -o "$tmp/runtime.o" -DLACRE_RUNTIME_SOURCE) || return 1
   link_objects
 }
 
+validate_checks_off "$@"
 find_compiler || fail "$problem" \
   "Install clang and lld 13 or later, or give their paths in CC and WASM_LD:" \
   "  Debian, Ubuntu  apt-get install clang lld" \
@@ -174,3 +232,4 @@ fi
 
 "$lacre" module lower "$tmp/linked.wasm" --out "$stem.wasm"
 echo "built $stem.wasm with $("$cc" --version | head -n 1) and $("$ld" --version)"
+if [ -n "${CHECKS_OFF:-}" ]; then printf 'checks that are off: %s\n' "$CHECKS_OFF"; fi

@@ -41,22 +41,27 @@ ROUND_TO(long long, llrintl, long double, rintl)
 typedef __SIZE_TYPE__ size_t;
 static _Bool heap_exhausted;
 
-static void *watch(void *allocated, _Bool wanted) {
-  if (wanted && !allocated)
-    heap_exhausted = 1;
-  return allocated;
-}
+// build.sh has the linker put these functions in front of the C library's. They also see the libraries' own calls, such
+// as those of strdup and operator new.
+#define WATCH_HEAP(name, result, parameters, arguments, failed) \
+  result __real_##name parameters; \
+  result __wrap_##name parameters { \
+    result got = __real_##name arguments; \
+    if (failed) \
+      heap_exhausted = 1; \
+    return got; \
+  }
+WATCH_HEAP(malloc, void *, (size_t size), (size), !got && size)
+WATCH_HEAP(calloc, void *, (size_t count, size_t size), (count, size), !got && count && size)
+WATCH_HEAP(realloc, void *, (void *old, size_t size), (old, size), !got && size)
+WATCH_HEAP(reallocarray, void *, (void *old, size_t count, size_t size), (old, count, size), !got && count && size)
+WATCH_HEAP(aligned_alloc, void *, (size_t align, size_t size), (align, size), !got && size)
+WATCH_HEAP(posix_memalign, int, (void **out, size_t align, size_t size), (out, align, size), got != 0)
+WATCH_HEAP(sbrk, void *, (long size), (size), got == (void *)-1)
+WATCH_HEAP(__libc_malloc, void *, (size_t size), (size), !got && size)
+WATCH_HEAP(__libc_calloc, void *, (size_t count, size_t size), (count, size), !got && count && size)
 
-void *__real_malloc(size_t size);
-void *__real_calloc(size_t count, size_t size);
-void *__real_realloc(void *old, size_t size);
-void *__real_aligned_alloc(size_t align, size_t size);
-void *__wrap_malloc(size_t size) { return watch(__real_malloc(size), size); }
-void *__wrap_calloc(size_t count, size_t size) { return watch(__real_calloc(count, size), count && size); }
-void *__wrap_realloc(void *old, size_t size) { return watch(__real_realloc(old, size), size); }
-void *__wrap_aligned_alloc(size_t align, size_t size) { return watch(__real_aligned_alloc(align, size), size); }
-
-int lacre_check_heap(int code) {
+__attribute__((noinline)) int lacre_check_heap(int code) {
   if (code == 0 && heap_exhausted)
     __builtin_trap();
   return code;
