@@ -2,7 +2,6 @@ package notifiedbody
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -36,6 +35,7 @@ type inspected struct {
 
 	broken      *profile.Error
 	explanation string // of broken, in the terms of C
+	culprits    []string
 }
 
 type modulesLayout struct {
@@ -94,22 +94,24 @@ func inspect(file string, module []byte) *inspected {
 	return i
 }
 
-// explain sets the explanation of a violation, with the function that contains it.
+// explain sets the explanation of a violation, with its culprits.
 func (i *inspected) explain(a *base.App, module []byte) {
 	if i.broken == nil {
 		return
 	}
-	i.explanation = diagnose.Violation(module, i.broken)
-	if function, ok := diagnose.Place(module, i.broken, readNames(a, i.File, module)); ok {
-		i.explanation = fmt.Sprintf("in %s: %s", function, i.explanation)
-	}
+	build := diagnose.Build{Names: readNames(a, i.File, module)}
+	i.explanation, i.culprits = build.Violation(module, i.broken)
 }
 
 func (i *inspected) text() string {
 	var b strings.Builder
 	escape.Fprintf(&b, "file      %s, %d bytes\nSHA-256   %s\n", i.File, i.Bytes, i.Digest)
 	if !i.Valid {
-		escape.Fprintf(&b, "refused   %s\ncause     %s\nnot within profile %s\n", i.Detail, i.explanation, i.Profile)
+		escape.Fprintf(&b, "refused   %s\ncause     %s\n", i.Detail, i.explanation)
+		for _, line := range i.culprits {
+			escape.Fprintf(&b, "          %s\n", line)
+		}
+		escape.Fprintf(&b, "not within profile %s\n", i.Profile)
 		return b.String()
 	}
 	l := i.Layout

@@ -1,7 +1,7 @@
 package diagnose
 
 import (
-	"encoding/binary"
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -12,20 +12,60 @@ import (
 // An explanation is a cause in the terms of C, with its remedy.
 type explanation struct{ cause, remedy string }
 
+// A Build has what is known about a module besides its bytes. Every field is optional.
+type Build struct {
+	Names []string // of the functions, in order
+	Added []bool   // whether lowering added the function with that index
+
+	// Symbols is the output of the link that wrote Linked, repeated with --emit-relocs. It names the variables. Linked
+	// is the module itself, or the input from which it was lowered.
+	Linked, Symbols []byte
+}
+
 // Violation explains why module breaks a rule of the profile, and what to change. It does not repeat broken's text.
-func Violation(module []byte, broken *profile.Error) string {
-	e := explainViolation(module, broken)
-	return remedy.Text(e.cause, e.remedy)
+// culprits has a few lines on the functions, variables or imports that are to blame, with their names escaped.
+func (b Build) Violation(module []byte, broken *profile.Error) (text string, culprits []string) {
+	e, culprits := b.explain(module, broken)
+	return remedy.Text(e.cause, e.remedy), culprits
 }
 
 // WithViolation adds the explanation to an error that wraps a *profile.Error. It returns any other error unchanged.
-func WithViolation(module []byte, err error) error {
+func (b Build) WithViolation(module []byte, err error) error {
 	broken, ok := errors.AsType[*profile.Error](err)
 	if !ok {
 		return err
 	}
-	e := explainViolation(module, broken)
-	return remedy.With(fmt.Errorf("%w; %s", err, e.cause), e.remedy)
+	e, culprits := b.explain(module, broken)
+	lines := []error{fmt.Errorf("%w; %s", err, e.cause)}
+	for _, line := range culprits {
+		lines = append(lines, errors.New("  "+line))
+	}
+	return remedy.With(errors.Join(lines...), e.remedy)
+}
+
+// WithViolation is like [Build.WithViolation] for a module of which only the bytes are known.
+func WithViolation(module []byte, err error) error { return Build{}.WithViolation(module, err) }
+
+func (b Build) explain(module []byte, broken *profile.Error) (e explanation, culprits []string) {
+	e = explainViolation(module, broken)
+	q := newInquiry(module, b)
+	if f := itemAt(q.module.defined, broken.Offset); f != nil {
+		e.cause = fmt.Sprintf("in %s: %s", f, e.cause)
+	}
+
+	switch broken.Reason {
+	case profile.ReasonImport:
+		culprits = q.imports()
+	case profile.ReasonModuleSize:
+		var advice string
+		culprits, advice = q.size()
+		e.remedy = cmp.Or(advice, e.remedy)
+	case profile.ReasonFunctionCount:
+		culprits = q.code()
+	case profile.ReasonMemory:
+		culprits = q.memory()
+	}
+	return e, culprits
 }
 
 const (
@@ -49,8 +89,8 @@ var (
 // byReason has the explanation of each rule. explainViolation refines some of them.
 var byReason = map[profile.Reason]explanation{
 	profile.ReasonModuleSize: {
-		fmt.Sprintf("the code and the initialised data exceed %d KiB", profile.MaxModuleBytes>>10),
-		"build with CFLAGS=-Os sh build.sh, remove unused code, and compute large tables at run time"},
+		fmt.Sprintf("the module is larger than %d KiB", profile.MaxModuleBytes>>10),
+		"remove the code and the tables that the measurement does not need"},
 	profile.ReasonMagic: {"the file is not WebAssembly", "give the .wasm file that build.sh writes"},
 	profile.ReasonInteger: {"the file is damaged, or is an object file that was not linked",
 		"build the module again with build.sh"},
@@ -58,7 +98,8 @@ var byReason = map[profile.Reason]explanation{
 		"link with --strip-all, or build it with build.sh"},
 	profile.ReasonSection: extension,
 	profile.ReasonImport: {"the module needs something from outside, but the sandbox has no files, clock or console",
-		"remove calls such as printf, fopen, time and exit, and compile every source file that the module needs"},
+		"remove calls such as printf, snprintf, fopen, time and exit, and compile every source file that the module " +
+			"needs"},
 	profile.ReasonStart: {"the module runs code when it is loaded",
 		"remove constructors and -pthread, and initialise variables at the start of run"},
 	profile.ReasonElement: functionPointer,
@@ -145,10 +186,6 @@ func explainViolation(module []byte, broken *profile.Error) explanation {
 		if found[0] == dataCount {
 			return newerOperation
 		}
-	case profile.ReasonImport:
-		if name, ok := firstImport(found); ok {
-			e.cause += fmt.Sprintf(" (its first import is %s)", quoted(name))
-		}
 	}
 	return e
 }
@@ -191,56 +228,4 @@ func explainType(found []byte) explanation {
 		return vectors
 	}
 	return byReason[profile.ReasonValueType]
-}
-
-// firstImport returns the name of the first import. section starts with the section's id.
-func firstImport(section []byte) (name string, ok bool) {
-	content, _ := cutSized(section[1:])
-	_, countBytes := binary.Uvarint(content)
-	if countBytes <= 0 {
-		return "", false
-	}
-	_, afterModule := cutSized(content[countBytes:])
-	field, _ := cutSized(afterModule)
-	return string(field), len(field) > 0
-}
-
-// cutSized splits b after an item that starts with its size. Both results are nil if the item is incomplete.
-func cutSized(b []byte) (item, rest []byte) {
-	size, sizeBytes := binary.Uvarint(b)
-	if sizeBytes <= 0 || size > uint64(len(b)-sizeBytes) {
-		return nil, nil
-	}
-	b = b[sizeBytes:]
-	return b[:size], b[size:]
-}
-
-// Place returns the function in which module breaks a rule, or false if the violation is outside the code. names may
-// be nil.
-func Place(module []byte, broken *profile.Error, names []string) (Function, bool) {
-	const headerBytes = 8
-	rest := module[min(headerBytes, len(module)):]
-	for len(rest) > 0 && rest[0] != profile.SectionCode {
-		_, rest = cutSized(rest[1:])
-	}
-	if len(rest) == 0 {
-		return Function{}, false
-	}
-
-	code, afterCode := cutSized(rest[1:])
-	_, countBytes := binary.Uvarint(code)
-	if countBytes <= 0 {
-		return Function{}, false
-	}
-	codeEnd := len(module) - len(afterCode)
-	bodies := code[countBytes:]
-	for index := 0; len(bodies) > 0; index++ {
-		var body []byte
-		body, bodies = cutSized(bodies)
-		end := codeEnd - len(bodies)
-		if end-len(body) <= broken.Offset && broken.Offset < end {
-			return functionAt(index, names), true
-		}
-	}
-	return Function{}, false
 }

@@ -59,11 +59,11 @@ var violations = []struct {
 	{"vector instruction", withBody(w.Op(0xfd, 0x0c)), "SIMD", false},
 	{"vector local", w.WithMeasure([]byte{0x7b}, w.End).Encode(), "SIMD", false},
 	{"reference local", w.WithMeasure([]byte{0x6f}, w.End).Encode(), "reference", false},
-	{"import", withImport("fd_write"), `its first import is "fd_write"`, false},
+	{"import", withImport("fd_write"), `it imports "fd_write"`, false},
 	{"import with control characters", withImport("a\n\x1b[2J"), `"a\n\x1b[2J"`, false},
 	{"no imports", withSection(1, profile.SectionImport, w.U(0)), "or console. Remedy", false},
 	{"recursion", withBody(w.Get(0), w.Call(w.Measure)), "calls itself", false},
-	{"too large", make([]byte, profile.MaxModuleBytes+1), "exceed 64 KiB", false},
+	{"too large", make([]byte, profile.MaxModuleBytes+1), "larger than 64 KiB", false},
 	{"too many locals", w.WithMeasure(bytes.Repeat([]byte{w.I32}, 256), w.End).Encode(), "noinline", false},
 	{"empty", nil, "not WebAssembly", false},
 }
@@ -78,10 +78,17 @@ func violationOf(t *testing.T, module []byte) *profile.Error {
 	return broken
 }
 
+// explained returns the explanation of module's refusal, and its culprits on further lines.
+func explained(t *testing.T, b Build, module []byte) string {
+	t.Helper()
+	text, culprits := b.Violation(module, violationOf(t, module))
+	return strings.Join(append([]string{text}, culprits...), "\n")
+}
+
 func TestViolation(t *testing.T) {
 	for _, c := range violations {
 		t.Run(c.name, func(t *testing.T) {
-			got := Violation(c.module, violationOf(t, c.module))
+			got := explained(t, Build{}, c.module)
 			if !strings.Contains(got, c.want) || strings.Contains(got, "module lower") != c.lowered {
 				t.Errorf("got %q; want %q, and lowering as the remedy: %t", got, c.want, c.lowered)
 			}
@@ -101,26 +108,26 @@ func TestWithViolation(t *testing.T) {
 	}
 }
 
-func TestPlace(t *testing.T) {
+func TestAViolationInCodeNamesItsFunction(t *testing.T) {
 	m := w.Minimal()
 	m.AddFunction(w.TypeVoid, nil, w.Call(w.Measure+1), w.End)
 	m.AddFunction(w.TypeVoid, nil, w.End)
 	recursive := m.Encode()
-	names := []string{w.Measure + 1: "search"}
+	build := Build{Names: []string{w.Measure + 1: "search"}}
 	for want, module := range map[string][]byte{
-		`"search"`:   recursive,
-		"function 5": w.WithMeasure([]byte{w.F64}, w.End).Encode(),
+		`"search"`:  recursive,
+		`"measure"`: w.WithMeasure([]byte{w.F64}, w.End).Encode(),
 	} {
-		if f, ok := Place(module, violationOf(t, module), names); !ok || f.String() != want {
-			t.Errorf("got %v, %t; want %s", f, ok, want)
+		if got := explained(t, build, module); !strings.HasPrefix(got, "in "+want+": ") {
+			t.Errorf("got %q, want it in %s", got, want)
 		}
 	}
 
 	m = w.Minimal()
 	m.Identity = "unversioned"
 	for _, module := range [][]byte{m.Encode(), withImport("time"), nil} {
-		if f, ok := Place(module, violationOf(t, module), names); ok {
-			t.Errorf("a violation outside the code is placed in %v", f)
+		if got := explained(t, build, module); strings.HasPrefix(got, "in ") {
+			t.Errorf("a violation outside the code is placed %s", got)
 		}
 	}
 }
@@ -129,15 +136,22 @@ func FuzzViolation(f *testing.F) {
 	for _, c := range violations {
 		f.Add(c.module)
 	}
+	f.Add(withPointers().encode())
+	f.Add(withSymbols(withTables(20), "table").encode())
 	f.Fuzz(func(t *testing.T, module []byte) {
+		// A small input is not refused for its size, so the reasons with culprits are also tried directly.
+		all := []*profile.Error{
+			{Reason: profile.ReasonModuleSize}, {Reason: profile.ReasonImport}, {Reason: profile.ReasonMemory},
+			{Reason: profile.ReasonFunctionCount},
+		}
 		_, err := profile.Check(module)
-		broken, ok := errors.AsType[*profile.Error](err)
-		if !ok {
-			return
+		if broken, ok := errors.AsType[*profile.Error](err); ok {
+			all = append(all, broken)
 		}
-		place, _ := Place(module, broken, nil)
-		if text := Violation(module, broken); strings.ContainsAny(text, "\n\x1b") || place.Index > len(module) {
-			t.Errorf("got %q in %v", text, place)
+		for _, broken := range all {
+			text, culprits := Build{}.Violation(module, broken)
+			wantBounded(t, append(culprits, text))
 		}
+		wantBounded(t, newInquiry(module, Build{}).data())
 	})
 }

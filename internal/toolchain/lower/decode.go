@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strings"
 
+	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
 )
 
@@ -86,6 +86,7 @@ func decode(binary []byte) (*module, error) {
 func (d *decoder) split(r *reader) map[byte]*reader {
 	sections := map[byte]*reader{}
 	for r.more() {
+		start := r.pos
 		id := r.byte()
 		section := r.part()
 		size := len(section.data) - section.pos
@@ -93,7 +94,10 @@ func (d *decoder) split(r *reader) map[byte]*reader {
 		case id == profile.SectionCustom:
 			d.readCustom(section)
 		case id == profile.SectionImport:
-			refuseImports(section)
+			if count := section.count(math.MaxInt32, "imports"); count > 0 {
+				r.refuse("%w", &profile.Error{Reason: profile.ReasonImport, Offset: start,
+					Have: plural.Count(count, "import"), Want: "none"})
+			}
 		case id == profile.SectionStart:
 			r.refuse("the module has a start function; initialise its state in measure instead")
 		case id > sectionCount:
@@ -101,8 +105,9 @@ func (d *decoder) split(r *reader) map[byte]*reader {
 		case sections[id] != nil:
 			r.malformed("section %d is repeated", id)
 		case size > maxSectionBytes:
-			r.refuse("the module has %d bytes of code or data, and the profile allows %d; leave out what the "+
-				"measurement does not need", size, profile.MaxModuleBytes)
+			r.refuse("%w", &profile.Error{Reason: profile.ReasonModuleSize, Offset: start,
+				Have: fmt.Sprintf("%d bytes of code or data before lowering", size),
+				Want: fmt.Sprintf("at most %d bytes", profile.MaxModuleBytes)})
 		default:
 			sections[id] = section
 		}
@@ -121,24 +126,6 @@ func (d *decoder) readCustom(r *reader) {
 		d.identity = r.data[r.pos:]
 	case "linking":
 		r.refuse("the file is an object file; link it first")
-	}
-}
-
-// refuseImports names the first imported functions.
-func refuseImports(r *reader) {
-	const maxShown = 5
-	var names []string
-	for range min(r.unsigned(), maxShown) {
-		r.sized() // the module that provides it
-		names = append(names, fmt.Sprintf("%.80q", r.sized()))
-		if r.byte() != kindFunction {
-			break
-		}
-		r.unsigned()
-	}
-	if len(names) > 0 {
-		r.refuse("the module imports %s, but the sandbox provides no input, output, clock or other system call; "+
-			"remove calls such as printf, fopen, time and exit", strings.Join(names, ", "))
 	}
 }
 

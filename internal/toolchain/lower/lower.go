@@ -32,10 +32,15 @@ type Lowered struct {
 }
 
 // Module translates a linked module.
-func Module(compiled []byte) (*Lowered, error) {
+func Module(compiled []byte) (*Lowered, error) { return WithSymbols(compiled, nil) }
+
+// WithSymbols is like Module, but a refusal can also name variables. symbols is the same module, linked with
+// --emit-relocs. It has no influence on the result.
+func WithSymbols(compiled, symbols []byte) (*Lowered, error) {
+	build := diagnose.Build{Linked: compiled, Symbols: symbols}
 	m, err := decode(compiled)
 	if err != nil {
-		return nil, err
+		return nil, build.WithViolation(compiled, err)
 	}
 	library, err := decode(routines.Module())
 	if err != nil {
@@ -51,10 +56,10 @@ func Module(compiled []byte) (*Lowered, error) {
 	}
 	fixMemory(m)
 	if err := unrollCycles(m); err != nil {
-		return nil, err
+		return nil, explain(m, build, err)
 	}
 	if err := checkProfile(m); err != nil {
-		return nil, err
+		return nil, explain(m, build, err)
 	}
 	inlineRoutines(m)
 	keepReachable(m)
@@ -62,16 +67,22 @@ func Module(compiled []byte) (*Lowered, error) {
 	return &Lowered{Binary: encode(m), Names: m.names()}, nil
 }
 
-// checkProfile explains the first rule of the profile that m violates, which is usually one of its limits.
+// checkProfile returns the first rule of the profile that m violates, which is usually one of its limits.
 func checkProfile(m *module) error {
-	binary := encode(m)
-	_, err := profile.Check(binary)
-	if broken, found := errors.AsType[*profile.Error](err); found {
-		if f, inCode := diagnose.Place(binary, broken, m.names()); inCode {
-			err = fmt.Errorf("in %s: %w", f, err)
-		}
+	_, err := profile.Check(encode(m))
+	return err
+}
+
+// explain adds the cause and the culprits to an error of checkProfile. It returns any other error unchanged.
+func explain(m *module, build diagnose.Build, err error) error {
+	if _, isViolation := errors.AsType[*profile.Error](err); !isViolation {
+		return err
 	}
-	return diagnose.WithViolation(binary, err)
+	build.Names = m.names()
+	for _, f := range m.functions {
+		build.Added = append(build.Added, f.isRoutine || f.isDispatcher)
+	}
+	return build.WithViolation(encode(m), err)
 }
 
 var abiExports = []string{

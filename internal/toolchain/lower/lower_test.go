@@ -274,6 +274,23 @@ func TestTheResultMustSatisfyTheProfile(t *testing.T) {
 	}
 }
 
+func TestTheSizesInARefusalAreThoseAfterLowering(t *testing.T) {
+	// Each addition grows from one byte to a call of two, and each constant shrinks from nine bytes to two.
+	const additions = profile.MaxModuleBytes / 4
+	m := w.WithMeasure(nil, constant(w.F64, 0), bytes.Repeat(w.Cat(constant(w.F64, 0), w.Op(0xa0)), additions),
+		w.Op(0x1a), w.I32Const(0), w.End)
+	_, err := Module(named(m.Encode(), "sum"))
+	if !errors.Is(err, profile.ReasonModuleSize) {
+		t.Fatalf("got %v, want %v", err, profile.ReasonModuleSize)
+	}
+	size := fmt.Sprintf(`%d  "sum"`, 4*additions+7)
+	for _, want := range []string{size, `"f64.add" (added by lowering), used by "sum"`} {
+		if !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
 // FuzzModule checks that lowering does not panic, and that its result needs no further lowering.
 func FuzzModule(f *testing.F) {
 	for _, r := range refusals() {
