@@ -163,9 +163,10 @@ compile() {
 # wraps MACRO prints the linker's option for each function that the headers wrap with the macro.
 wraps() { sed -n "s/^$1(\([a-z_]*\),.*/--wrap=\1/p" "$here/lacre_runtime.h" "$here/lacre_checks.h"; }
 
-# link_objects writes linked.wasm. --stack-first puts the stack and the data below the input, as the profile requires.
+# link_objects OPTION... writes linked.wasm. --stack-first puts the stack and the data below the input, as the profile
+# requires.
 link_objects() {
-  set -- "$tmp"/*.o
+  set -- "$@" "$tmp"/*.o
   if [ -n "$with_libc" ]; then
     if [ -n "$with_cpp" ]; then set -- "$@" "${libc%.a}++.a" "${libc%.a}++abi.a"; fi
     set -- "$@" "$libc"
@@ -230,6 +231,9 @@ if grep -q '\.command_export' "$tmp/linked.wasm"; then
   build "$@"
 fi
 
-"$lacre" module lower "$tmp/linked.wasm" --out "$stem.wasm"
+# A second link keeps the symbols, with which a refusal names variables. It has no influence on the module.
+mv "$tmp/linked.wasm" "$tmp/module.wasm"
+link_objects --emit-relocs 2>/dev/null || true
+"$lacre" module lower "$tmp/module.wasm" --symbols "$tmp/linked.wasm" --out "$stem.wasm"
 echo "built $stem.wasm with $("$cc" --version | head -n 1) and $("$ld" --version)"
 if [ -n "${CHECKS_OFF:-}" ]; then printf 'checks that are off: %s\n' "$CHECKS_OFF"; fi

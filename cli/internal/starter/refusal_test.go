@@ -1,0 +1,51 @@
+package starter
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
+)
+
+// wantRefusal builds a source, and expects a failure with each of the given texts.
+func wantRefusal(t *testing.T, file, source string, want ...string) {
+	t.Helper()
+	f := folderWith(t, map[string]string{file: prologue + source})
+	output, err := f.try("sh build.sh " + file)
+	for _, text := range want {
+		if err == nil || !strings.Contains(output, text) {
+			t.Errorf("want a failure with %q, got %v:\n%s", text, err, output)
+		}
+	}
+}
+
+func TestARefusalNamesTheLargestTables(t *testing.T) {
+	testtier.Integration(t)
+	const source = `
+static const int sine[LENGTH] = {1, 2}, cosine[1000] = {3, 4};
+static const int *const volatile tables[] = {sine, cosine};
+__attribute__((noinline)) static int look_up(i64 i) { return tables[i & 1][i]; }
+static i32 run(void) { value[0] = look_up(parameter[0]); return VALID; }`
+	const path = `"look_up" -> variable "tables"`
+	wantRefusal(t, "entry.c", "#define LENGTH 20000"+source, ` 80000  variable "sine"`, ` 4000  variable "cosine"`, path)
+	wantRefusal(t, "entry.c", "#define LENGTH 500000"+source, "before lowering", ` 2000000  variable "sine"`, path)
+	wantRefusal(t, "entry.cpp", "#define LENGTH 20000"+source, ` 80000  variable "_ZL4sine"`, `"look_up(long long)"`)
+}
+
+func TestARefusalNamesTheLargestArrays(t *testing.T) {
+	testtier.Integration(t)
+	wantRefusal(t, "entry.c", `
+static volatile char history[5000000];
+static i32 run(void) { return history[parameter[0]]; }`,
+		"with 65536 before the first variable", `5000000  variable "history"`)
+}
+
+func TestARefusalShowsThePathToAnImport(t *testing.T) {
+	testtier.Integration(t)
+	needLibc(t)
+	wantRefusal(t, "entry.c", `
+#include <stdio.h>
+__attribute__((noinline)) static int format(char *to, int n) { return snprintf(to, 16, "%d", n); }
+static i32 run(void) { char text[16]; return format(text, parameter[0]); }`,
+		`it imports "fd_write", used by "measure" -> `, `"format" -> `, `"snprintf" -> `, `"__stdio_write"`)
+}
