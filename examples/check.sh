@@ -122,6 +122,7 @@ rs=$src/examples/scale-rs
 follow "$rs/README.md"
 [ "$(grep -c ' 11999\.998 ± ' commands.out)" -eq 4 ] || { echo "want 11999.998 kg from each" >&2; exit 1; }
 grep 'temperature *52\.397 °C' commands.out
+grep 'level *100\.660 dB' commands.out
 lacre bundle get scale 1 --module scale.wasm --out scale.bundle
 /usr/bin/python3 -B "$src/examples/verify-py/verify.py" scale.bundle --trust .lacre/dev/trust | grep '^verified *re-execution'
 refuses() { # refuses CODE SED-SCRIPT
@@ -137,6 +138,9 @@ refuses MALFORMED_INPUT '4,$d'
 printf 'divider\n-5\n-5\n' >negative.csv
 { lacre module run thermometer.wasm --schema "$rs/thermometer.json" --recording negative.csv --rate 10 --scale 1 \
   --parameter "b_parameter=3950 K" || true; } | grep '^negative.csv: .*SENSOR_FAULT'
+
+# Mistakes in Rust give no value, with rustc and with cargo.
+"$rs/testdata/mistakes.sh"
 
 # The scale's build does not depend on the directory, and gives the documented digest with the documented compiler.
 cp "$rs"/*.rs .

@@ -39,9 +39,9 @@ tutorial: tutorial-short ## run the commands in all tutorials
 	docs/tutorials/your-own-instrument.sh bin/lacre
 
 .PHONY: examples
-needs.examples := gcc libc6-dev libssl-dev openssl rustc libstd-rust-dev-wasm32 lld-19
+needs.examples := gcc libc6-dev libssl-dev openssl rustc libstd-rust-dev-wasm32 lld-19 cargo librust-libm-dev
 needs.examples += python3-cryptography python3-grpcio python3-protobuf protobuf-compiler protobuf-compiler-grpc
-examples: build ## run the example meters in Go, Python and C, and the module in Rust
+examples: build ## run the example meters in Go, Python and C, and the modules in Rust
 	examples/check.sh bin
 
 .PHONY: firmware

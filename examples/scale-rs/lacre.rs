@@ -23,8 +23,9 @@ pub struct Input {
 }
 
 impl Input {
-    /// Returns sample `i` of a channel.
+    /// Returns sample `i` of a channel. Panics if the recording has no such channel or sample.
     pub fn sample(&self, channel: usize, i: usize) -> i64 {
+        assert!(channel < self.channels && i < self.samples);
         self.data[channel * self.samples + i].into()
     }
 
@@ -109,7 +110,7 @@ extern "C" fn measure(length: usize) -> usize {
     size_of::<Output>()
 }
 
-/// A panic, such as an index out of range, traps. The result is then EXECUTION_FAILED.
+/// A panic, such as an overflow or an index out of range, traps. The result is then EXECUTION_FAILED.
 #[panic_handler]
 fn panic(_: &core::panic::PanicInfo) -> ! {
     core::arch::wasm32::unreachable()

@@ -40,6 +40,7 @@ postgresql              gate  command -v initdb || find /usr/lib/postgresql -nam
 python3-asn1crypto      gate  python_imports asn1crypto
 shellcheck              gate  command -v shellcheck
 
+cargo                   all   command -v "${CARGO:-/usr/bin/cargo}"
 dbus                    all   command -v dbus-daemon
 docker-compose          all   docker compose version || command -v docker-compose
 docker.io               all   command -v docker
@@ -51,6 +52,7 @@ gnuplot-nox             all   command -v gnuplot
 haproxy                 all   command -v haproxy || test -x /usr/sbin/haproxy
 iproute2                all   command -v ss
 jq                      all   command -v jq
+librust-libm-dev        all   find /usr/share/cargo/registry -maxdepth 1 -name "libm-0.2.*" | grep .
 libstd-rust-dev-wasm32  all   test -n "${RUSTC:-}" || test -d /usr/lib/rustlib/wasm32-unknown-unknown
 lintian                 all   command -v lintian
 mmdebstrap              all   command -v mmdebstrap
