@@ -185,7 +185,8 @@ func CheckSignatureForm(sig []byte) error {
 	case 0:
 		return reason.New(reason.Unsigned, "the sample has no signature, want %d bytes", signature.Size)
 	}
-	return reason.New(reason.Malformed, "the meter's signature has %d bytes, want %d", len(sig), signature.Size)
+	return reason.New(reason.Malformed, "the meter's signature has %d bytes, want %d; "+
+		"a P-256 signature is r and s, each padded to 32 bytes, and not DER", len(sig), signature.Size)
 }
 
 // Signed returns the message that the signature covers. The caller must not modify it.

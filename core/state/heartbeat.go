@@ -8,6 +8,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/heartbeat"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/sample"
+	"github.com/lacre-metrology/lacre/core/signature"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
@@ -127,7 +128,8 @@ func (b *Block) judgeHeartbeat(it *item) error {
 	}
 	key, _ := MeterKeyAt(meter, p.nextCounter(meter))
 	if !b.verifier.Verify(key.Kind(), key, p.signed, p.signature) {
-		return reason.New(reason.BadSignature, "a heartbeat of meter %s does not verify under its %v", p.MeterID, key)
+		return reason.New(reason.BadSignature, "a heartbeat of meter %s does not verify under its %v%s", p.MeterID, key,
+			signature.Hint(key.Kind(), p.signature))
 	}
 	return nil
 }

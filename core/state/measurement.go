@@ -180,8 +180,8 @@ func (b *Block) checkMeasurement(m *measurement, v *verdict, raw RawVector,
 
 func (m *measurement) checkSignature(verifier signature.Verifier, key signature.Key) error {
 	if !verifier.Verify(key.Kind(), key, m.signed, m.Message.GetSignature()) {
-		return reason.New(reason.BadSignature, "counter %d of meter %s does not verify under its %v", m.Sample.Counter,
-			m.Sample.MeterID, key)
+		return reason.New(reason.BadSignature, "counter %d of meter %s does not verify under its %v%s",
+			m.Sample.Counter, m.Sample.MeterID, key, signature.Hint(key.Kind(), m.Message.GetSignature()))
 	}
 	return nil
 }

@@ -97,7 +97,8 @@ func checkSigned(e *envelope.Envelope, groups []signers) error {
 				s.KeyID, describe(groups))
 		}
 		if !signature.Verify(k.key.Kind(), k.key, e.PAE(), s.Sig) {
-			return reason.New(reason.BadSignature, "the signature of %v does not verify", k.key)
+			return reason.New(reason.BadSignature, "the signature of %v does not verify%s", k.key,
+				signature.Hint(k.key.Kind(), s.Sig))
 		}
 	}
 	return nil

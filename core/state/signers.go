@@ -128,7 +128,8 @@ func (b *Block) authorise(e *envelope.Envelope, groups []signers) (needed int, e
 				s.KeyID, describe(groups))
 		}
 		if !b.verifier.Verify(k.key.Kind(), k.key, e.PAE(), s.Sig) {
-			return 0, reason.New(reason.BadSignature, "the signature of %v does not verify", k.key)
+			return 0, reason.New(reason.BadSignature, "the signature of %v does not verify%s", k.key,
+				signature.Hint(k.key.Kind(), s.Sig))
 		}
 		for _, p := range k.places {
 			signed[p.group][p.set]++

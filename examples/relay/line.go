@@ -75,15 +75,16 @@ func parseRequest(line string) (*request, error) {
 	return q, nil
 }
 
-// looksDamaged reports whether q is a sample without a checksum whose parts do not match each other.
-func (q *request) looksDamaged() bool {
+// damage returns an error if q is a sample without a checksum that looks damaged.
+func (q *request) damage() error {
 	if q.checked || q.sample == nil {
-		return false
+		return nil
 	}
-	if len(q.Digest) > 0 && !bytes.Equal(q.Digest, q.sample.Digest[:]) {
-		return true
+	wrongDigest := len(q.Digest) > 0 && !bytes.Equal(q.Digest, q.sample.Digest[:])
+	if wrongDigest || sample.DigestRaw(q.RawVector) != q.sample.RawDigest {
+		return errors.New("the sample's parts do not match each other")
 	}
-	return len(q.Signature) != 64 || sample.DigestRaw(q.RawVector) != q.sample.RawDigest
+	return sample.CheckSignatureForm(q.Signature)
 }
 
 // queue holds the requests that await an answer.

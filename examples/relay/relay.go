@@ -111,9 +111,10 @@ func (r *relay) read(in io.Reader, signed, questions *queue) {
 			continue
 		}
 		q, err := parseRequest(line)
-		if err == nil && q.looksDamaged() && line != suspect {
-			suspect = line
-			err = errors.New("the sample's parts do not match each other")
+		if err == nil && line != suspect {
+			if err = q.damage(); err != nil {
+				suspect = line
+			}
 		}
 		switch {
 		case err != nil:

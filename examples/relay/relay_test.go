@@ -11,6 +11,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/sample"
+	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 )
 
@@ -85,6 +86,19 @@ func TestADamagedLineMakesTheMeterResend(t *testing.T) {
 		f.send(otherRaw) // a repeated fault is the meter's own
 		f.expect(0, "refused 1 MALFORMED")
 	})
+}
+
+func TestADroppedSignatureInDERIsExplained(t *testing.T) {
+	var log bytes.Buffer
+	withRelay(t, func(t *testing.T, f *fixture) {
+		inDER := *f.sample
+		inDER.Signature = signature.ToDER(inDER.Signature)
+		f.send(lineOf(&inDER))
+		f.expect(blockEvery, emptyPlace, f.block)
+		if !strings.Contains(log.String(), "not DER") {
+			t.Errorf("the log has no remedy: %s", &log)
+		}
+	}, func(f *fixture) { f.relay.log = &log })
 }
 
 func TestAnOutageLosesNeitherTheSampleNorTheTime(t *testing.T) {
@@ -185,7 +199,7 @@ func FuzzRequest(f *testing.F) {
 	f.Add(`{"header":"0a00","signature":"00","raw_vector":""}`, uint(0), byte(0))
 	f.Fuzz(func(t *testing.T, line string, at uint, flip byte) {
 		q, err := parseRequest(line)
-		if err != nil || q.looksDamaged() || !q.checked || flip == 0 {
+		if err != nil || q.damage() != nil || !q.checked || flip == 0 {
 			return
 		}
 		changed := []byte(line)

@@ -93,9 +93,16 @@ func (f *File) Sign(signer crypto.Signer) error {
 
 // SignedBy returns the meter's key if it has signed the file. It does not check where that key is.
 func (f *File) SignedBy() (signature.Key, error) {
+	const refusal = "the enrolment is not signed by the key that it names: ask for a new file"
 	key, err := signature.ParseKey(f.Key)
-	if err != nil || signature.CheckKey(key) != nil || !signature.Verify(key.Kind(), key, f.signed(), f.Signature) {
-		return signature.Key{}, errors.New("the enrolment is not signed by the key that it names: ask for a new file")
+	if err != nil || signature.CheckKey(key) != nil || len(f.Signature) == 0 {
+		return signature.Key{}, errors.New(refusal)
+	}
+	if err := sample.CheckSignatureForm(f.Signature); err != nil {
+		return signature.Key{}, fmt.Errorf("%s; %s", refusal, err.Error()) // not a service's refusal, so not wrapped
+	}
+	if !signature.Verify(key.Kind(), key, f.signed(), f.Signature) {
+		return signature.Key{}, errors.New(refusal + signature.Hint(key.Kind(), f.Signature))
 	}
 	return key, nil
 }

@@ -22,7 +22,7 @@ type Entry struct {
 // docs/reference/errors.md. Callers must not modify it.
 var Reasons = []Entry{
 	{reason.Malformed, codes.InvalidArgument, true, "The bytes cannot be decoded.",
-		"Correct the sender; compare with docs/formats.md."},
+		"Correct the sender; compare with docs/formats.md. A meter's signature has 64 bytes, and is not DER."},
 	{reason.NotCanonical, codes.InvalidArgument, true,
 		"The bytes can be decoded, but are not in the canonical encoding (rule B1).",
 		"Encode with ascending fields, minimal varints and no default, duplicate or unknown fields."},
@@ -35,7 +35,8 @@ var Reasons = []Entry{
 	{reason.Unsigned, codes.InvalidArgument, true, "The sample has no signature.",
 		"Sign the header with the meter's key."},
 	{reason.BadSignature, codes.InvalidArgument, true, "A signature does not verify.",
-		"Check which key is registered and which one signed."},
+		"Check which key is registered and which one signed. A P-256 signature needs a low S: replace an S above " +
+			"n/2 by n - S (docs/formats.md, \"Keys and signatures\")."},
 	{reason.WeakKey, codes.InvalidArgument, true,
 		"The public key is not canonical, of small order or has a torsion component (rule B3).",
 		"Generate the key with a standard library."},

@@ -663,3 +663,32 @@ func TestConfigReportsEveryMistake(t *testing.T) {
 		}
 	}
 }
+
+func TestASignatureOfTheWrongFormIsExplained(t *testing.T) {
+	b := newBench(t)
+	if err := b.install(b.module); err != nil {
+		t.Fatal(err)
+	}
+	var c *statetest.Capture
+	b.ledger.Do(func(n *statetest.Network) { c = n.RegisterWith("meter-p256", statetest.P256Key("m")).Capture() })
+	b.awaitHeight()
+	high := bytes.Clone(c.Signature)
+	high[32] = 0x80
+	for remedy, bad := range map[string]struct {
+		sig  []byte
+		want reason.Reason
+	}{
+		"replace S by n - S": {high, reason.BadSignature},
+		"not DER":            {signature.ToDER(c.Signature), reason.Malformed},
+	} {
+		signed := &computev1.SignedSample{Header: c.Sample.Bytes, Signature: bad.sig, RawVector: c.Raw}
+		response, err := b.endorse(signed)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := response.GetOutcomes()[0]
+		if reason.Reason(got.GetReason()) != bad.want || !strings.Contains(got.GetDetail(), remedy) {
+			t.Errorf("got %v, want %s and %q", got, bad.want, remedy)
+		}
+	}
+}

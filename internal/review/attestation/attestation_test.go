@@ -121,6 +121,23 @@ func TestPossession(t *testing.T) {
 	}
 }
 
+func TestASignatureOfTheWrongFormIsExplained(t *testing.T) {
+	f := &file{MeterID: "car"}
+	check(f.Sign(testrand.ECDSA(t, elliptic.P256())))
+	key := must(f.SignedBy())
+	der := signature.ToDER(f.Signature)
+	high := f.Signature
+	high[32] = 0x80
+	for remedy, sig := range map[string][]byte{"replace S by n - S": high, "not DER": der} {
+		f.Signature = sig
+		refuses(t, Examiner{}, f, remedy)
+		_, err := open(enrolment.Attested{Signature: sig}, key, nil)
+		if err == nil || !strings.Contains(err.Error(), remedy) {
+			t.Errorf("an attestation: got %v, want %q", err, remedy)
+		}
+	}
+}
+
 func TestSecureElement(t *testing.T) {
 	b, key := newBench(t), testrand.ECDSA(t, elliptic.P256())
 	f := &file{MeterID: "car", Chain: [][]byte{b.certify(key.Public(), false), b.chain[0]}}

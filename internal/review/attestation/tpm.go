@@ -110,8 +110,11 @@ func nameOf(area []byte) []byte {
 
 // open verifies and decodes an attestation.
 func open(a enrolment.Attested, attester signature.Key, nonce []byte) (*tpm2.TPMSAttest, error) {
+	if len(a.Signature) != signature.Size {
+		return nil, fmt.Errorf("its signature has %d bytes, want r and s of 32 bytes each, not DER", len(a.Signature))
+	}
 	if !signature.Verify(signature.P256, attester, a.Info, a.Signature) {
-		return nil, errors.New("the attestation key did not sign it")
+		return nil, errors.New("the attestation key did not sign it" + signature.Hint(signature.P256, a.Signature))
 	}
 	info, err := tpm2.Unmarshal[tpm2.TPMSAttest](a.Info)
 	if err != nil || info.Magic != tpm2.TPMGeneratedValue { // a restricted key signs any data without this prefix

@@ -172,8 +172,8 @@ func (e *Endorser) admitAll(ctx context.Context, view state.View, algorithm dige
 	}
 	for i, valid := range signature.VerifyBatchOn(cores, checks) {
 		if j := checked[i]; !valid {
-			j.err = reason.New(reason.BadSignature, "counter %d of meter %s does not verify under its %v",
-				j.sample.Counter, j.sample.MeterID, j.key)
+			j.err = reason.New(reason.BadSignature, "counter %d of meter %s does not verify under its %v%s",
+				j.sample.Counter, j.sample.MeterID, j.key, signature.Hint(j.key.Kind(), checks[i].Signature))
 		}
 	}
 	return jobs, nil
