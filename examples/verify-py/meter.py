@@ -187,11 +187,12 @@ def newest_sample(proofs, trust, meter_id):
 
 
 def answer(challenge):
-    """A challenge with the samples that a new meter makes of it, in order."""
+    """A challenge with the samples that a new meter makes of it, in order. Its times are numbers or strings."""
     meter = Meter(bytes.fromhex(challenge["network_id"]), challenge["meter_id"], challenge["channels"],
                   challenge["sample_rate_millihertz"], bytes.fromhex(challenge["seed"]), Memory(challenge["first_counter"]))
-    samples = [{**s, **meter.sample(json.loads(s["values"]), s["captured_at_unix_nano"], s["clock_sync"], s["known_height"],
-                                    bytes.fromhex(s["known_block"]), s["encoding"], [dict(e, digest=bytes.fromhex(e["digest"])) for e in s["evidence"]],
+    samples = [{**s, **meter.sample(json.loads(s["values"]), int(s["captured_at_unix_nano"]), s["clock_sync"],
+                                    s["known_height"], bytes.fromhex(s["known_block"]), s["encoding"],
+                                    [dict(e, digest=bytes.fromhex(e["digest"])) for e in s["evidence"]],
                                     s["status_flags"])} for s in challenge["samples"]]
     return {**challenge, "public_key": meter.public_key().hex(), "samples": samples}
 

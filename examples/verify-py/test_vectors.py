@@ -295,7 +295,9 @@ class Vectors(unittest.TestCase):
         v = load("meter.json")
         made = ("raw_vector", "raw_digest", "counter", "previous", "header", "signed", "digest", "signature")
         challenge = {**v, "samples": [{k: x for k, x in s.items() if k not in made} for s in v["samples"]]}
+        challenge["samples"][1]["captured_at_unix_nano"] = str(v["samples"][1]["captured_at_unix_nano"])
         answer = meter.answer(challenge)
+        answer["samples"][1]["captured_at_unix_nano"] = int(answer["samples"][1]["captured_at_unix_nano"])
         self.assertEqual(answer["public_key"], v["public_key"])
         self.assertEqual(len(answer["samples"]), len(v["samples"]))
         for want, sample in zip(v["samples"], answer["samples"]):

@@ -59,6 +59,12 @@ func answer(t *testing.T, key crypto.Signer, change func(i int, h *sample.Header
 	if err != nil {
 		t.Fatal(err)
 	}
+	return answerTo(t, s, key, change)
+}
+
+// answerTo fills in the outputs of s.
+func answerTo(t *testing.T, s *Submission, key crypto.Signer, change func(i int, h *sample.Header)) *Submission {
+	t.Helper()
 	s.PublicKey = tagged(t, key)
 	var previous digest.Digest
 	for i := range s.Samples {
@@ -351,12 +357,8 @@ func TestEachFaultHasItsName(t *testing.T) {
 				make([]byte, 67)...)
 		}, want: []string{CheckSignatureForm}},
 		{name: "high S", p256: true, change: func(f *firmware) {
-			high, ok := withOtherS(f.s.Samples[4].Signature)
-			if !ok {
-				t.Fatal("no other s")
-			}
-			f.s.Samples[4].Signature = high
-		}, want: []string{CheckSignatureForm}},
+			f.s.Samples[4].Signature = withOtherS(f.s.Samples[4].Signature)
+		}, want: []string{CheckSignatureForm, CheckLowS}},
 		{name: "a bit of the signature",
 			change: func(f *firmware) { f.s.Samples[4].Signature = flip(f.s.Samples[4].Signature, 40) },
 			want:   []string{CheckSignature, CheckDeterministic}},
@@ -446,6 +448,7 @@ func FuzzParse(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(challenge)
+	f.Add([]byte(`{"first_counter":"1","samples":[{"captured_at_unix_nano":"-1","evidence":[{"size":"5"}]}]}`))
 	f.Add([]byte(`{"samples":[{"header":"00","signature":"00","values":"[[1]]"}]}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s, err := Parse(b)

@@ -26,7 +26,8 @@ func (j *judging) inputs(given, inputs *Sample, h *sample.Sample) {
 		j.optional(CheckInputs, "the submission does not include its inputs")
 	default:
 		same := reflect.DeepEqual(want, h.Header)
-		j.say(CheckInputs, same, "header %s, inputs give %s", brief(h.Header, want), brief(want, h.Header))
+		j.say(CheckInputs, same, "header %s, inputs give %s%s", brief(h.Header, want), brief(want, h.Header),
+			roundingHint(h.CapturedAtUnixNano, want.CapturedAtUnixNano))
 	}
 	if j.vectors == nil {
 		return
@@ -40,6 +41,15 @@ func (j *judging) inputs(given, inputs *Sample, h *sample.Sample) {
 	sig := ed25519.Sign(ed25519.NewKeyFromSeed(seed), h.Signed())
 	j.say(CheckDeterministic, bytes.Equal(sig, given.Signature),
 		"%.16x.., RFC 8032 gives %.16x.. for this header under the vectors' key", []byte(given.Signature), sig)
+}
+
+// roundingHint returns a suffix with a remedy if two times differ only in digits that a float64 loses, and else "".
+func roundingHint(got, want int64) string {
+	if got == want || float64(got) != float64(want) {
+		return ""
+	}
+	return "; the times are equal as floating-point numbers, so JavaScript or another JSON reader may have rounded " +
+		"one: write the challenge with --times-as-strings, and keep times in 64-bit integers"
 }
 
 func (j *judging) values(given, inputs *Sample, h *sample.Sample) {

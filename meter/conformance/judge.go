@@ -30,6 +30,9 @@ type judging struct {
 	before   *sample.Sample // the last sample; nil before the first and after one that does not parse
 	lost     bool           // the last sample could not be parsed, so its digest is unknown
 	checks   *[]Check       // where results are appended
+
+	verified map[digest.Digest]bool // the samples that have a valid signature
+	highS    int                    // number of signatures with a high S
 }
 
 func (j *judging) add(name string, v Verdict, format string, args ...any) {
@@ -54,7 +57,8 @@ func (j *judging) optional(name, detail string) {
 
 func judge(s Submission, vectors *Submission) *Report {
 	r := &Report{Checks: []Check{}, Samples: []SampleReport{}}
-	j := &judging{submission: &s, vectors: vectors, expected: s.FirstCounter, checks: &r.Checks}
+	j := &judging{submission: &s, vectors: vectors, expected: s.FirstCounter, checks: &r.Checks,
+		verified: map[digest.Digest]bool{}}
 	j.meter()
 	for i := range s.Samples {
 		name := strconv.Itoa(i + 1)
@@ -66,6 +70,8 @@ func judge(s Submission, vectors *Submission) *Report {
 		j.sample(i)
 		r.Samples = append(r.Samples, report)
 	}
+	j.checks = &r.Checks
+	j.lowS()
 	r.conclude()
 	return r
 }
@@ -220,65 +226,6 @@ func (j *judging) raw(given *Sample, h *sample.Sample) {
 	}
 	j.say(CheckRawVector, true, "%s of %d channels of %d samples in %d bytes", h.Encoding, h.Channels,
 		h.SamplesPerChannel, len(given.RawVector))
-}
-
-// signature checks the signed message and the signature.
-func (j *judging) signature(given *Sample, h *sample.Sample) {
-	if len(given.Signed) == 0 {
-		j.optional(CheckSigned, "the submission does not include the signed bytes")
-	} else {
-		j.say(CheckSigned, bytes.Equal(given.Signed, h.Signed()),
-			"submission %d bytes with SHA-256 %s, PAE(%s, header) %d with %s",
-			len(given.Signed), digest.Plain(given.Signed).Short(), sample.PayloadType, len(h.Signed()),
-			digest.Plain(h.Signed()).Short())
-	}
-	if len(given.Digest) == 0 {
-		j.optional(CheckSampleDigest, "the submission does not include its digest")
-	} else {
-		j.say(CheckSampleDigest, bytes.Equal(given.Digest, h.Digest[:]), "submission %x, of the PAE %s",
-			[]byte(given.Digest), h.Digest)
-	}
-	if err := sample.CheckSignatureForm(given.Signature); err != nil {
-		hint := ""
-		if len(given.Signature) > 2 && given.Signature[0] == 0x30 {
-			hint = "; it looks like DER, want r and s of 32 bytes each"
-		}
-		j.say(CheckSignatureForm, false, "%v%s", err, hint)
-		j.add(CheckSignature, NotChecked, "the signature is malformed and cannot be checked")
-		return
-	}
-	if !j.keyGood {
-		j.say(CheckSignatureForm, true, "%d bytes", signature.Size)
-		j.add(CheckSignature, NotChecked, "the public key cannot be registered")
-		return
-	}
-	verifies := func(message, sig []byte) bool { return signature.Verify(j.key.Kind(), j.key, message, sig) }
-	good := verifies(h.Signed(), given.Signature)
-	if !good && j.key.Kind() == signature.P256 {
-		if low, ok := withOtherS(given.Signature); ok && verifies(h.Signed(), low) {
-			j.say(CheckSignatureForm, false, "s is above half the group order; write n - s instead")
-			j.add(CheckSignature, NotChecked, "it would verify with the other s")
-			return
-		}
-	}
-	j.say(CheckSignatureForm, true, "%d bytes", signature.Size)
-	hint := ""
-	switch {
-	case good:
-	case verifies(h.Bytes, given.Signature):
-		hint = "; it verifies over the header alone: sign its PAE"
-	default:
-		if d := digest.Plain(h.Signed()); verifies(d[:], given.Signature) {
-			hint = "; it verifies over the SHA-256 of the PAE: sign the PAE itself"
-		} else if verifies(h.Digest[:], given.Signature) {
-			hint = "; it verifies over the sample digest: sign the PAE itself"
-		}
-	}
-	verb := "verifies"
-	if !good {
-		verb = "does not verify"
-	}
-	j.say(CheckSignature, good, "under the %v over the PAE it %s%s", j.key, verb, hint)
 }
 
 // digestOf converts 32 bytes to a digest. For any other input it returns the zero digest, which matches nothing.

@@ -22,6 +22,7 @@ const (
 	CheckFirst      = "first counter"
 	CheckChain      = "samples"           // checks that there is at least one sample
 	CheckAgainstAll = "number of vectors" // checked only when comparing with the test vectors
+	CheckLowS       = "low S"             // checked only for a P-256 key
 )
 
 // The checks of each sample, in the order in which they are reported.
@@ -56,7 +57,7 @@ var requirements = map[string]string{
 	CheckHeaderSize: "F5", CheckHeaderEncoding: "F5", CheckHeaderFields: "F5", CheckNetwork: "F5", CheckMeter: "F5",
 	CheckInputs: "F5",
 	CheckSigned: "F6", CheckSampleDigest: "F6", CheckSignatureForm: "F6", CheckSignature: "F6", CheckDeterministic: "F6",
-	CheckKnown: "F7", CheckTime: "F8",
+	CheckKnown: "F7", CheckTime: "F8", CheckLowS: "F6",
 }
 
 // Check is one check with its outcome.

@@ -90,8 +90,8 @@ func (s *Samples) UnmarshalJSON(b []byte) error {
 		if len(*s) == MaxSamples {
 			return fmt.Errorf("samples: more than %d", MaxSamples)
 		}
-		var one Sample
-		if err := d.Decode(&one); err != nil {
+		one, err := decodeSample(d)
+		if err != nil {
 			return fmt.Errorf("sample %d: %w", len(*s)+1, err)
 		}
 		*s = append(*s, one)
@@ -143,7 +143,8 @@ func Read(r io.Reader) (*Submission, error) {
 	return Parse(b)
 }
 
-// Parse parses a submission. An unknown field is an error, because it is probably misspelt.
+// Parse parses a submission. An unknown field is an error, because it is probably misspelt. Each 64-bit integer may be
+// a number or a string.
 func Parse(b []byte) (*Submission, error) {
 	if len(b) > MaxSubmissionBytes {
 		return nil, fmt.Errorf("more than %d bytes", MaxSubmissionBytes)
@@ -157,8 +158,8 @@ func Parse(b []byte) (*Submission, error) {
 	}
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
-	s := new(Submission)
-	if err := d.Decode(s); err != nil {
+	s, err := decodeSubmission(d)
+	if err != nil {
 		return nil, fmt.Errorf("not in the form of core/testdata/meter.json: %w", filelimit.ShortenError(err))
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
@@ -179,7 +180,14 @@ func Vectors() *Submission {
 // Challenge returns the vectors without their outputs, for firmware to fill in. It includes the seed, so an Ed25519
 // meter that uses the seed produces identical signatures. A P-256 meter, or one whose key cannot be set,
 // substitutes its own public key.
-func Challenge() ([]byte, error) {
+func Challenge() ([]byte, error) { return indented(unanswered()) }
+
+// ChallengeWithTimesAsStrings is like Challenge, but writes the capture times as strings, which JavaScript does not
+// round. All other numbers in the challenge are below 2^53.
+func ChallengeWithTimesAsStrings() ([]byte, error) { return indented(withTimesAsStrings(unanswered())) }
+
+// unanswered returns the vectors without their outputs.
+func unanswered() *Submission {
 	s := Vectors()
 	for i := range s.Samples {
 		given := &s.Samples[i]
@@ -192,6 +200,10 @@ func Challenge() ([]byte, error) {
 		given.Digest = nil
 		given.Signature = Hex{}
 	}
-	b, err := json.MarshalIndent(s, "", "  ")
+	return s
+}
+
+func indented(v any) ([]byte, error) {
+	b, err := json.MarshalIndent(v, "", "  ")
 	return append(b, '\n'), err
 }

@@ -19,7 +19,7 @@ import (
 
 // NewMeterConformance returns the command "lacre meter conformance".
 func NewMeterConformance(a *base.App) *cobra.Command {
-	var vectors bool
+	var vectors, timesAsStrings bool
 	var challenge string
 	c := a.Reading(&cobra.Command{
 		Use:   "conformance FILE|DIR...",
@@ -39,7 +39,14 @@ To test with known inputs, write them to a file with --challenge. Have the
 firmware sign them, add its output to the file, and check the file with
 --vectors. If the firmware uses the seed in the challenge, its Ed25519
 signatures must match the expected ones exactly. If it uses its own key, add the
-public key to the file. P-256 signatures must be 64 bytes long, with a low S.
+public key to the file.
+
+A P-256 signature has 64 bytes, not DER, and a low S: replace an S above n/2 by
+n - S. Each S is low by chance half of the time, so the check "low S" needs 32
+samples. Repeat the last capture, and check that file without --vectors.
+
+JavaScript rounds numbers as large as the challenge's times, so write them with
+--times-as-strings. In an answer, each 64-bit integer may be a string.
 
 If the challenge file name ends in .h, the inputs are written as a C header, for
 firmware without a file system. See examples/meter-c.
@@ -49,6 +56,7 @@ A check whose data is missing is shown as "not checked".
 Exit code: 0 all checks passed; 1 a check failed; 2 an important check could not
 be run.`,
 		Example: `  lacre meter conformance --challenge challenge.json
+  lacre meter conformance --challenge challenge.json --times-as-strings
   lacre meter conformance --challenge challenge.h
   lacre meter conformance answer.json --vectors
   lacre meter conformance samples/ --json`,
@@ -66,10 +74,7 @@ be run.`,
 				return base.Usage("--challenge writes the inputs and checks nothing: leave out --vectors")
 			}
 			if challenge != "" {
-				text, err := conformance.Challenge()
-				if strings.EqualFold(filepath.Ext(challenge), ".h") {
-					text, err = conformance.CHeader(conformance.Vectors())
-				}
+				text, err := challengeText(challenge, timesAsStrings)
 				if err != nil {
 					return err
 				}
@@ -81,9 +86,26 @@ be run.`,
 	c.Flags().BoolVar(&vectors, "vectors", false,
 		"compare the samples with the expected answers to the challenge")
 	c.Flags().StringVar(&challenge, "challenge", "", "write the inputs to sign to this `file`, and check nothing")
+	c.Flags().BoolVar(&timesAsStrings, "times-as-strings", false,
+		"write the challenge's times as strings, which JavaScript reads exactly")
 	a.Summarising(c)
+	base.OnlyWith(c, "challenge", "times-as-strings")
 	base.IgnoredWith(c, "challenge", "json", "details")
 	return c
+}
+
+// challengeText returns the challenge in the format that the file's name selects.
+func challengeText(file string, timesAsStrings bool) ([]byte, error) {
+	isHeader := strings.EqualFold(filepath.Ext(file), ".h")
+	switch {
+	case isHeader && timesAsStrings:
+		return nil, base.Usage("a C header has exact times: leave out --times-as-strings, or name a .json file")
+	case isHeader:
+		return conformance.CHeader(conformance.Vectors())
+	case timesAsStrings:
+		return conformance.ChallengeWithTimesAsStrings()
+	}
+	return conformance.Challenge()
 }
 
 // conformity is the outcome for one file.
