@@ -18,7 +18,9 @@ const maxCulprits = 5
 const (
 	shrinkData = "use fewer or smaller tables: a library's general initialiser often refers to the tables for every " +
 		"size, so call the one for your size; otherwise use a narrower type, or compute the table at run time"
-	shrinkCode   = "avoid the calls that need the largest functions, or build with CFLAGS=-Os sh build.sh"
+	shrinkCode = "avoid the calls that need the largest functions, or build with CFLAGS=-Os sh build.sh"
+	dropChecks = "; as a last resort, switch checks off for a well-tested library, as in " +
+		"CHECKS_OFF='null:FILE overflow:FILE', after which its faults can give wrong values"
 	removeCustom = "link with --strip-all, or build the module with build.sh"
 
 	withoutSymbols = `variables have names only with "lacre module lower --symbols", which the current build.sh of ` +
@@ -95,7 +97,7 @@ type share struct {
 func (q *inquiry) size() (lines []string, remedy string) {
 	shares := []share{
 		{len(q.module.content(profile.SectionData)), q.data, shrinkData},
-		{len(q.module.content(profile.SectionCode)), q.code, shrinkCode},
+		{len(q.module.content(profile.SectionCode)), q.code, q.codeRemedy()},
 		{q.module.customBytes, q.custom, removeCustom},
 	}
 	slices.SortStableFunc(shares, func(a, b share) int { return cmp.Compare(b.bytes, a.bytes) })
@@ -152,6 +154,16 @@ func (q *inquiry) code() []string {
 		heading += fmt.Sprintf("; lowering added %d of them, with %d bytes", added, addedBytes)
 	}
 	return listLargest(heading, functions, q.module)
+}
+
+// codeRemedy mentions the starter's checks if the module has one that can be switched off.
+func (q *inquiry) codeRemedy() string {
+	for _, f := range q.module.defined {
+		if _, isCheck := explainCheck(f.name); isCheck {
+			return shrinkCode + dropChecks
+		}
+	}
+	return shrinkCode
 }
 
 func (q *inquiry) custom() []string {

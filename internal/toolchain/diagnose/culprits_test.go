@@ -184,6 +184,17 @@ func TestTheLargestFunctionsAreListed(t *testing.T) {
 	}
 }
 
+func TestChecksAreMentionedOnlyIfTheyCanBeSwitchedOff(t *testing.T) {
+	large := w.WithMeasure(nil, bytes.Repeat(w.Op(0x01), profile.MaxModuleBytes), w.End)
+	large.AddFunction(w.TypeVoid, nil, w.End)
+	for handler, want := range map[string]bool{"out_of_bounds": true, "float_cast_overflow": false} {
+		l := linked{Module: large, names: []string{"measure", handlerPrefix + handler + "_minimal_abort"}}
+		if got := explained(t, Build{}, l.encode()); strings.Contains(got, "CHECKS_OFF") != want {
+			t.Errorf("with %s, got:\n%s", handler, got)
+		}
+	}
+}
+
 func TestTheLargestStoredVariablesAreListed(t *testing.T) {
 	l := withTables(70_004)
 	module := l.encode()

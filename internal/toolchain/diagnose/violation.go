@@ -119,7 +119,7 @@ var byReason = map[profile.Reason]explanation{
 	profile.ReasonFunctionCount: {
 		fmt.Sprintf("the module has more than %d functions, including those of libraries, or is damaged",
 			profile.MaxFunctions),
-		"remove printf and unused code, and declare small functions static so that the compiler inlines them"},
+		"remove printf and unused code, and declare small functions static inline so that the compiler inlines them"},
 	profile.ReasonGlobalCount: {
 		fmt.Sprintf("the module has more than %d WebAssembly globals; C variables do not count", profile.MaxGlobals),
 		"compile without -fPIC, and link without --export-all"},
