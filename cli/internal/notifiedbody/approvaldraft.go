@@ -3,6 +3,7 @@ package notifiedbody
 import (
 	"context"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 	"time"
@@ -51,9 +52,16 @@ func NewApprovalDraft(a *base.App) *cobra.Command {
 gets the next statement number from the network. To work offline, give
 --network-id and, for a renewal, --sequence and --predecessor.
 
-A module that is not built in needs two more flags. --fuel-limit limits the work
-of one run. --schema is a JSON file that describes the module's parameters,
-values and refusals, in order:
+For a module that is not built in, the schema and the fuel limit come from the
+report of "lacre module test --out", which must be about this module. The
+command finds the report's recordings by name, and checks their digests. It
+searches the files and folders of --recording, and then the report's folder and
+its subfolders.
+
+If you give both --fuel-limit and --schema, nothing is taken from the report,
+and its recordings are not needed. --fuel-limit limits the work of one run.
+--schema is a JSON file that describes the module's parameters, values and
+refusals, in order:
   {"parameters":[{"name":"spacing","unit":"um","scale":0}],
    "values":[{"name":"speed","unit":"km/h","scale":-3}],
    "refusals":[{"code":1,"name":"LOW_SIGNAL"}]}
@@ -71,7 +79,7 @@ disclosure. From record version 6, it names the responsible body, and can move a
 start that is still ahead. A different module needs a new approval.`,
 		Example: `  lacre approval draft --test-report report.json --out approval.json
   lacre approval draft --of institute --of operator --of university --test-report report.json --out approval.json
-  lacre approval draft --module radar.wasm --schema radar.json --fuel-limit 5000000 --test-report r.json --out a.json
+  lacre approval draft --module radar.wasm --test-report report.json --recording lab/ --out approval.json
   lacre approval draft --network-id HEX --manufacturer-public HEX --test-report report.json --out approval.json
   lacre approval draft --renew approval.dsse --until 2036-01-01T00:00:00Z --out renewal.json`,
 		Args: base.Exactly(0),
@@ -86,6 +94,8 @@ start that is still ahead. A different module needs a new approval.`,
 	d.termFlags(c.Flags())
 	d.fitting.Flags(c.Flags())
 	f := c.Flags()
+	f.Lookup("recording").Usage = "file or folder with the report's recordings; with --rate, an additional input " +
+		"for the schema check (repeat)"
 	f.Lookup("predecessor").Usage += ", if --sequence is above 1"
 	f.StringVar(&d.renew, "renew", "", "`file` of the approval to renew")
 	base.IgnoredWith(c, "policy", "require", "of")
@@ -100,9 +110,9 @@ start that is still ahead. A different module needs a new approval.`,
 func (d *approvalDraft) termFlags(f *pflag.FlagSet) {
 	f.StringVar(&d.module, "module", base.BuiltIn, "`file` of the module, or "+base.ModuleNames())
 	f.StringVar(&d.schema, "schema", "", "JSON `file` that explains the module's parameters, values and refusals, or "+
-		"an approval with the same schema; not for the built-in module")
-	f.Uint64Var(&d.fuelLimit, "fuel-limit", 0, "fuel limit for one run, as proposed by \"lacre module test\"; "+
-		"required unless the module is built in")
+		"an approval with the same schema; not for a built-in module (default: the report's)")
+	f.Uint64Var(&d.fuelLimit, "fuel-limit", 0, "fuel limit for one run (default: the built-in module's, or the one "+
+		"that \"lacre module test\" proposed)")
 	f.StringVar(&d.body, "notified-body", netdir.NotifiedBody, "`id` of the notified body")
 	f.StringVar(&d.manufacturer, "manufacturer", netdir.Manufacturer, "`name` of the manufacturer")
 	f.StringVar(&d.key, "manufacturer-key", "",
@@ -141,9 +151,15 @@ func (d *approvalDraft) draft(ctx context.Context, a *base.App, desk *drafting.D
 		}
 		return desk.DraftRenewal(ctx, d.renew, terms)
 	}
-	return desk.DraftApproval(ctx, drafting.Approval{Terms: terms, Module: d.module, Schema: d.schema,
+	first := drafting.Approval{Terms: terms, Module: d.module, Schema: d.schema,
 		FuelLimit: ifGiven(d.changed("fuel-limit"), d.fuelLimit), From: d.validFrom, Trial: d.fitting.Trial(a),
-		Manufacturer: d.manufacturer, ManufacturerKey: func() (signature.Key, error) { return d.manufacturerKey(a) }})
+		Manufacturer: d.manufacturer, ManufacturerKey: func() (signature.Key, error) { return d.manufacturerKey(a) },
+		Recordings: d.fitting.Recording.Files}
+	ownSettings := statements.FormatFlags("rate", "parameter", "values")
+	if !slices.ContainsFunc(ownSettings, d.changed) {
+		first.ReadRecording = base.LabReader(io.Discard, false)
+	}
+	return desk.DraftApproval(ctx, first)
 }
 
 // terms returns the terms that the flags give. The flags' defaults apply to a first approval, not to a renewal.

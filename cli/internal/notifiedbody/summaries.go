@@ -96,7 +96,7 @@ func summariseLabTest(r *labtest.Result, fits *fit.Report) base.Summary {
 		s.Problems = append(s.Problems, fits.Detail)
 	}
 	if limit := r.ProposedFuelLimit(); limit > 0 {
-		s.Next = []string{fmt.Sprintf("Draft the approval with --fuel-limit %d.", limit)}
+		s.Next = []string{fmt.Sprintf("Draft the approval from the report, which proposes --fuel-limit %d.", limit)}
 	}
 	if note := r.FuelNote(); note != "" {
 		s.Next = append(s.Next, note)

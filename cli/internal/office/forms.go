@@ -3,8 +3,10 @@ package office
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"slices"
 
+	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/policy"
@@ -76,8 +78,9 @@ var forms = append([]*form{
 		text("from"), text("until")}, correction},
 	{"doubt", incidents, slices.Concat([]field{meter, text("statement")}, doubting), doubt},
 
-	{"approve", software, slices.Concat(moduleSource, []field{upload("schema"), text("fuel-limit"),
-		upload("test-report").must(), text("notified-body").must(), text("manufacturer").must(),
+	{"approve", software, slices.Concat(moduleSource, []field{upload("test-report").must(),
+		{Name: "recording", Type: "files"}, upload("schema"), text("fuel-limit"),
+		text("notified-body").must(), text("manufacturer").must(),
 		text("manufacturer-public").must(), text("policy").must(), date("from"), date("until"), tick("withheld")}), approve},
 	{"module-status", software, []field{approved.must(),
 		choice("change", among("change.", "withdraw", "suspend", "resume", "supersede")).must(),
@@ -227,9 +230,13 @@ func approve(s *submission) (string, error) {
 			Until: s.time("until")},
 		Module: s.module(), Schema: s.path("schema"), From: s.time("from"),
 		Manufacturer: s.text("manufacturer"), ManufacturerKey: func() (signature.Key, error) { return key, nil },
+		Recordings: s.paths("recording"), ReadRecording: base.LabReader(io.Discard, false),
 	}
 	if s.text("fuel-limit") != "" {
 		a.FuelLimit = new(s.number("fuel-limit"))
+	}
+	if len(a.Recordings) > 0 && !a.NeedsReport() {
+		s.fault("recording", "fault.unused-recordings")
 	}
 	if err := s.parsed(); err != nil {
 		return "", err

@@ -75,7 +75,7 @@ func (v *review) form(r *request) *form {
 	if len(v.Questions) > 0 {
 		f.fields = append(f.fields, tick("intended"))
 	}
-	if len(v.batch) == 1 && v.batch[0].PayloadType == record.TypeApproval && v.unsaved == nil {
+	if len(v.batch) == 1 && isApproval(v.batch[0]) && v.unsaved == nil {
 		f.fields = append(f.fields, upload("module-file"))
 	}
 	f.fields = append(f.fields, choice("key", func(*request) (options []option, _ error) {
@@ -99,6 +99,7 @@ func (v *review) offer(s *submission, data map[string]any) error {
 	}
 	data["Inputs"] = inputs
 	data["Unsaved"] = v.unsaved != nil
+	data["Install"] = v.State == batch.PlaceRecorded && slices.ContainsFunc(v.batch, isApproval)
 	data["Hold"] = s.text("hold") != ""
 	reports, refused := s.office.reports(v) // the page shows the refusal with its report
 	data["Reports"] = reports

@@ -1,6 +1,7 @@
 package office
 
 import (
+	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/operate/batch"
@@ -10,12 +11,14 @@ import (
 func TestReports(folder string, b batch.Batch, uploads ...[]byte) []Report {
 	var approvals batch.Batch
 	for _, e := range b {
-		if e.PayloadType == record.TypeApproval {
+		if isApproval(e) {
 			approvals = append(approvals, e)
 		}
 	}
 	return Reports(folder, approvals, uploads...)
 }
+
+func isApproval(e *envelope.Envelope) bool { return e.PayloadType == record.TypeApproval }
 
 // Available returns the contents of the reports that were found.
 func Available(reports []Report) drafting.TestReports {

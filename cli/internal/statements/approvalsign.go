@@ -50,9 +50,10 @@ values on the ledger. A table of more than 1,000 rows is summarised;
 
 Before an approval is signed, its module (--module) runs on test signals. If the
 results do not match the schema, the command refuses to sign. It also checks
-the test report, which it finds beside FILE or with --test-report. If the report
-does not show that this module passed, or the fuel limit is too low for a tested
-input, it asks at a terminal and warns in a script.
+the test report, which it finds beside FILE or with --test-report, and lists the
+recordings that the report names. If the report does not show that this module
+passed, or the fuel limit is too low for a tested input, it asks at a terminal
+and warns in a script.
 
 The command refuses a key that is not authorised to sign, and lists the
 signatures that are still missing. Drafts about meters, modules and tables

@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/notified/labtest"
 	"github.com/lacre-metrology/lacre/internal/toolchain/diagnose"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -39,15 +40,20 @@ type Terms struct {
 
 // An Approval is the first approval of a module.
 type Approval struct {
-	Terms               // Policy, NotifiedBody and TestReport are required
-	Module       string // file, or the name of a built-in module
-	Schema       string // file; only for a module that is not built in
-	FuelLimit    *uint64
+	Terms                // Policy, NotifiedBody and TestReport are required
+	Module       string  // file, or the name of a built-in module
+	Schema       string  // file; only for a module that is not built in; the default is the report's
+	FuelLimit    *uint64 // the default is the built-in module's, or the one that the report proposes
 	Manufacturer string
 	// ManufacturerKey returns the public key that the approval names.
 	ManufacturerKey func() (signature.Key, error)
 	From            time.Time // the default is an hour ago
 	Trial           Trial
+
+	// The following fields apply only if NeedsReport is true.
+	Recordings []string // files and folders to search for the report's recordings, before the report's own folder
+	// ReadRecording, if not nil, replaces Trial with a trial on a recording of the report, with the report's settings.
+	ReadRecording labtest.Reader
 }
 
 // DraftApproval drafts the approval of a module, after running the module to compare its results with the schema.
@@ -71,8 +77,11 @@ func (d *Desk) DraftApproval(ctx context.Context, a Approval) (*Draft, error) {
 	}
 	draft := statement.Approval(statement.Place{}, now, cmp.Or(known, instrument.Default().Current()), *a.NotifiedBody,
 		a.Manufacturer, manufacturer, *a.Policy, digest.Zero)
-	if known == nil && (a.Schema == "" || a.FuelLimit == nil) {
-		return nil, wrong("", "a module that is not built in needs --schema FILE and --fuel-limit N")
+	var report *labtest.Report
+	if a.NeedsReport() {
+		if report, err = a.readLabReport(); err != nil {
+			return nil, err
+		}
 	}
 	module, err := ReadModule(a.Module)
 	if err != nil {
@@ -83,11 +92,16 @@ func (d *Desk) DraftApproval(ctx context.Context, a Approval) (*Draft, error) {
 			return nil, err
 		}
 		questions := typeapproval.Unscaled(a.Schema)
-		if *a.FuelLimit == 0 {
+		if a.FuelLimit != nil && *a.FuelLimit == 0 {
 			questions = append(questions, statement.Question{Answer: statement.OddNumbers, Text: fmt.Sprintf(
 				"a fuel limit of 0 selects the default of %d, which was not chosen for this module", draft.FuelLimit)})
 		}
 		if err := d.User.Ask(questions); err != nil {
+			return nil, err
+		}
+	}
+	if report != nil {
+		if a.Trial, err = d.takeFromReport(ctx, &a, report, draft); err != nil {
 			return nil, err
 		}
 	}
@@ -123,7 +137,7 @@ func (a *Approval) followReport() {
 	}
 }
 
-// describe fills in the name, version and schema of a module that is not built in.
+// describe fills in the name and version of a module that is not built in, and the schema if a has one.
 func (a *Approval) describe(draft *approval.Approval, module []byte) error {
 	m, err := profile.Check(module)
 	if err != nil {
@@ -132,6 +146,9 @@ func (a *Approval) describe(draft *approval.Approval, module []byte) error {
 	draft.Module = digest.Plain(module)
 	draft.ModuleName = m.Name
 	draft.ModuleVersion = m.Version
+	if a.Schema == "" {
+		return nil
+	}
 	if draft.Schema, err = typeapproval.ReadSchema(a.Schema); err != nil {
 		return fmt.Errorf("schema %s: %w", a.Schema, err)
 	}

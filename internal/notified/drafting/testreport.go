@@ -28,7 +28,8 @@ type ReportCheck struct {
 	Objections []string // reasons not to sign
 }
 
-// CheckTestReport judges a report as "lacre approval verify" does, and compares the fuel limit with the tested inputs.
+// CheckTestReport judges a report as "lacre approval verify" does, compares the fuel limit with the tested inputs, and
+// lists the recordings.
 func CheckTestReport(report []byte, terms *approval.Approval) ReportCheck {
 	var c ReportCheck
 	found := labtest.Classify(report, terms)
@@ -50,7 +51,27 @@ func CheckTestReport(report []byte, terms *approval.Approval) ReportCheck {
 			"exceeds the approval's of %d: approve that limit, or repeat the test with the lower one",
 			found.Report.FuelLimit, terms.FuelLimit))
 	}
+	c.listRecordings(found.Report.Recordings)
 	return c
+}
+
+// maxListedRecordings bounds the recordings that a review names. The rest are counted.
+const maxListedRecordings = 1000
+
+// listRecordings adds a finding for each recording, so that the signer sees what the module was tested on.
+func (c *ReportCheck) listRecordings(recordings []labtest.Recording) {
+	if len(recordings) == 0 {
+		c.Findings = append(c.Findings, "the report lists no recording")
+	}
+	listed := recordings[:min(len(recordings), maxListedRecordings)]
+	for _, r := range listed {
+		c.Findings = append(c.Findings, fmt.Sprintf("the report lists the recording %.80q: %s, SHA-256 %.64q", r.Name,
+			r.Length(), r.SHA256))
+	}
+	if len(listed) < len(recordings) {
+		c.Findings = append(c.Findings, fmt.Sprintf("these are the first %d of the report's %d recordings",
+			len(listed), len(recordings)))
+	}
 }
 
 // moduleFault returns why the results of an approval's module cannot be relied on, as far as its schema and its test

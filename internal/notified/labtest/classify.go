@@ -56,19 +56,20 @@ type Finding struct {
 // Classify returns what a document states about the module of an approval. It does not run the module, and does not
 // compare the document's digest with terms.TestReport.
 func Classify(report []byte, terms *approval.Approval) Finding {
-	r, err := parse(report)
+	r, err := Parse(report)
 	if errors.Is(err, errOtherDocument) {
 		return classifyOther(report, terms)
 	}
 	if err != nil {
 		return Finding{Class: NotAReport, Detail: "the report cannot be checked: " + err.Error(), OnRecordings: true}
 	}
-	finding := r.classify(terms)
+	finding := r.Classify(terms)
 	finding.OnRecordings = true
 	return finding
 }
 
-func (r *Report) classify(terms *approval.Approval) Finding {
+// Classify returns what the report states about the module of an approval.
+func (r *Report) Classify(terms *approval.Approval) Finding {
 	switch {
 	case r.Module != terms.Module.String():
 		return otherModule(r.Module, terms)

@@ -246,7 +246,7 @@ func TestEditsAreRefuted(t *testing.T) {
 		"no comparison":   func(r *Report) { r.Accuracy = nil },
 		"unknown engines": func(r *Report) { r.Criteria.Engines = "good" },
 	} {
-		r, err := parse(file)
+		r, err := Parse(file)
 		check(t, err)
 		edit(r)
 		edited, err := json.Marshal(r)

@@ -183,7 +183,7 @@ func (r *Result) VerdictLine() string {
 
 // ProposedFuelLimit returns a fuel limit for the approval, or 0 if the test failed or was inconclusive. The
 // limit always allows a rerun.
-func (r *Result) ProposedFuelLimit() uint64 {
+func (r *Report) ProposedFuelLimit() uint64 {
 	if r.Verdict != Passed && r.Verdict != AccuracyNotTested {
 		return 0
 	}

@@ -156,8 +156,8 @@ func (r *Report) JSON() ([]byte, error) {
 
 var errOtherDocument = errors.New("not the report of a type test on recordings")
 
-// parse decodes a report. It returns errOtherDocument if the text does not claim to be one.
-func parse(text []byte) (*Report, error) {
+// Parse decodes a report, without judging it. It returns errOtherDocument if the text does not claim to be one.
+func Parse(text []byte) (*Report, error) {
 	var head struct {
 		Format string `json:"format"`
 	}

@@ -1,0 +1,123 @@
+package drafting
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/internal/notified/labtest"
+	"github.com/lacre-metrology/lacre/operate/fit"
+	"github.com/lacre-metrology/lacre/operate/typeapproval"
+	"github.com/lacre-metrology/lacre/platform/userfile"
+)
+
+// maxOfferedFuel is the highest fuel limit that is taken from a report. The report is untrusted, and the limit is all
+// that ends a run, both while drafting and on every endorser. A test with the default fuel proposes less.
+const maxOfferedFuel = 1_000_000_000
+
+// NeedsReport reports whether the schema or the fuel limit must come from the test report.
+func (a *Approval) NeedsReport() bool {
+	incomplete := a.Schema == "" || a.FuelLimit == nil
+	return incomplete && instrument.ModuleNamed(a.Module) == nil
+}
+
+// readLabReport reads the test report, which must be that of a type test on recordings.
+func (a *Approval) readLabReport() (*labtest.Report, error) {
+	text, err := userfile.Read(a.TestReport, typeapproval.MaxReportBytes)
+	if err != nil {
+		return nil, fmt.Errorf("test report: %w", err)
+	}
+	report, err := labtest.Parse(text)
+	if err != nil {
+		return nil, wrong("test-report", "a module that is not built in needs --schema FILE and --fuel-limit N, or "+
+			`the report of "lacre module test --out"; %s cannot be used: %w`, a.TestReport, err)
+	}
+	return report, nil
+}
+
+// takeFromReport fills in the schema and the fuel limit that a omits, and checks the report's recordings. It returns
+// the trial for the module. draft must already name the module, and have the schema if a gives one.
+func (d *Desk) takeFromReport(ctx context.Context, a *Approval, report *labtest.Report,
+	draft *approval.Approval) (Trial, error) {
+	if report.Module != draft.Module.String() {
+		return Trial{}, mismatch("the report is about module %.80q, but %s has the SHA-256 %s: give the module that "+
+			"was tested, or repeat the type test", report.Module, a.Module, draft.Module)
+	}
+	if err := d.takeSchema(a, report, draft); err != nil {
+		return Trial{}, err
+	}
+	if a.FuelLimit == nil {
+		if err := d.takeFuelLimit(report, draft); err != nil {
+			return Trial{}, err
+		}
+	}
+
+	found, err := report.Locate(ctx, a.Recordings, filepath.Dir(a.TestReport))
+	if err != nil {
+		return Trial{}, err
+	}
+	if n := len(report.Recordings); n > 0 {
+		d.note("found every recording of the report (%d in all), with the right digest", n)
+	}
+	if a.ReadRecording == nil {
+		return a.Trial, nil
+	}
+	var vectors []fit.Vector
+	if example, ok := report.Example(found, a.ReadRecording); ok {
+		vectors = append(vectors, example)
+	}
+	run := func(ctx context.Context, module []byte, schema *approval.Schema, fuelLimit uint64) (*fit.Report, error) {
+		return fit.Check(ctx, module, schema, fuelLimit, vectors)
+	}
+	return Trial{Run: run, Parameters: true}, nil
+}
+
+// takeSchema gives draft the report's schema. If a has a schema, it must be the same.
+func (d *Desk) takeSchema(a *Approval, report *labtest.Report, draft *approval.Approval) error {
+	if a.Schema != "" {
+		if !draft.Schema.Equal(&report.Schema) {
+			return mismatch("the module was tested with a schema that differs from %s: leave out --schema, or "+
+				"repeat the type test with it", a.Schema)
+		}
+		return nil
+	}
+	if err := report.Schema.Check(); err != nil {
+		return mismatch("the report's schema is not valid, so repeat the type test: %w", err)
+	}
+	draft.Schema = report.Schema
+	d.note("schema from the report: parameters [%s], values [%s]", listSteps(draft.Schema.Parameters),
+		listSteps(draft.Schema.Values))
+	return nil
+}
+
+// takeFuelLimit gives draft the fuel limit that the type test proposed.
+func (d *Desk) takeFuelLimit(report *labtest.Report, draft *approval.Approval) error {
+	found := report.Classify(draft)
+	var limit uint64
+	if found.Report != nil {
+		limit = report.ProposedFuelLimit()
+	}
+	switch {
+	case limit == 0:
+		return mismatch("the type test proposes no fuel limit (%s): correct the cause, and repeat the test",
+			found.Detail)
+	case limit > maxOfferedFuel:
+		return wrong("fuel-limit", "the type test proposes a fuel limit of %d, but at most %d is taken from a report: "+
+			"if the module needs that much, give it with --fuel-limit", limit, maxOfferedFuel)
+	}
+	draft.FuelLimit = limit
+	d.note("fuel limit from the report: %d", limit)
+	return nil
+}
+
+// listSteps returns a text such as "volume: 0.001 L, pulses: 1".
+func listSteps(fields []approval.Field) string {
+	var texts []string
+	for _, f := range fields {
+		texts = append(texts, f.Name+": "+f.Step())
+	}
+	return strings.Join(texts, ", ")
+}
