@@ -98,9 +98,9 @@ func pointerChain(n int, padding []byte) []byte {
 	return withTable(m, table...)
 }
 
-// Fourteen is the length that docs/reference/lowering.md promises.
+// docs/reference/lowering.md states the greatest length.
 func TestAChainMayUseEveryLevel(t *testing.T) {
-	for n := 1; n <= 14; n++ {
+	for n := 1; n <= 15; n++ {
 		if got := compare(t, fmt.Sprint("chain of ", n), pointerChain(n, nil)); got.result != uint32(100+n) {
 			t.Errorf("a chain of %d returns %d", n, got.result)
 		}
