@@ -31,8 +31,9 @@ func unrollCycles(m *module) error {
 	if findCycle(m.functions) == nil {
 		return nil
 	}
+	// Copies only make a module larger. Refusing it here also bounds the cost of the analysis.
 	if !fitsProfile(m) {
-		return checkProfile(m) // which bounds the cost of all that follows
+		return checkProfile(m)
 	}
 	functions := len(m.functions)
 	size := len(encode(m))
