@@ -24,7 +24,8 @@ import (
 const failureHelp = `A failure is explained as a trap, exhausted fuel, a malformed result or an input
 that is too long. For the first five traps, the command names the cause and the
 function with its callers. It takes the names from NAME.names.json, which the
-build writes beside NAME.wasm; without that file, it numbers the functions.`
+build writes beside NAME.wasm; without that file, it numbers the functions. A
+function that the compiler has inlined appears as its caller.`
 
 // readNames returns the names of the functions of the module in file, or nil.
 func readNames(a *base.App, file string, module []byte) []string {
@@ -52,6 +53,8 @@ func failureText(f *diagnose.Failure) string {
 type explainedResult struct {
 	fit.Result
 	Failure *diagnose.Failure `json:"failure,omitempty"`
+
+	invalid bool // the module returned VALID, but with impossible values
 }
 
 // explainResults explains each result on which the module failed. results and vectors have the same order.

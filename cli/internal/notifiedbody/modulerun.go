@@ -126,6 +126,7 @@ func runModule(ctx context.Context, a *base.App, r *moduleRun, file string) erro
 		one := &explained[i]
 		if why := invalidValue(schema, one.Result); why != "" {
 			one.Why = "the module gives " + why
+			one.invalid = true
 		}
 		if one.Code != "VALID" {
 			result.Unusable = one.Name + " gave no value"
@@ -149,14 +150,18 @@ func runModule(ctx context.Context, a *base.App, r *moduleRun, file string) erro
 
 func (r *explainedResult) text(schema *approval.Schema) string {
 	var b strings.Builder
-	escape.Fprintf(&b, "%s: %s, fuel %d\n", r.Name, r.Code, r.Fuel)
+	code := r.Code
+	if r.invalid {
+		code = approval.InvalidResult
+	}
+	escape.Fprintf(&b, "%s: %s, fuel %d\n", r.Name, code, r.Fuel)
 	if r.Cause != "" {
 		escape.Fprintf(&b, "  %s\n", r.Cause)
 	} else if r.Malformed() {
 		escape.Fprintf(&b, "  %s\n", drafting.Misfit(schema))
 	}
 
-	if r.Code != "VALID" && len(r.Values) > 0 {
+	if code != "VALID" && len(r.Values) > 0 {
 		fmt.Fprintln(&b, "  no measured values; the module's diagnostics:")
 	}
 	for _, v := range r.Values {

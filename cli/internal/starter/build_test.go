@@ -335,6 +335,17 @@ static i32 run(void) {
 	}
 }
 
+func TestModuleRunShowsNoExtremeAsValid(t *testing.T) {
+	f := folderWith(t, map[string]string{"entry.c": strings.Replace(prologue, "VALUES = 3", "VALUES = 2", 1) +
+		"static i32 run(void) { value[0] = __INT64_MAX__; return VALID; }", "one.csv": "7\n"})
+	f.run(withoutLibc + " sh build.sh entry.c")
+	output, err := f.try(`lacre module run entry.wasm --schema schema.json --recording one.csv --rate 1 --scale 1 ` +
+		`--parameter "pulse_volume=1 mL" --parameter "uncertainty=0 %"`)
+	if err == nil || !strings.Contains(output, "one.csv: INVALID_RESULT,") || !strings.Contains(output, "no measured") {
+		t.Errorf("got %v:\n%s", err, output)
+	}
+}
+
 func TestTheCPlusPlusLibraryWorks(t *testing.T) {
 	testtier.Integration(t)
 	needLibc(t)
