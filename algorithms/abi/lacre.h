@@ -20,6 +20,7 @@ static struct lacre_layout { // the profile requires the output below the input
     u32 code;
     u32 values;
     i64 value[VALUES]; // in the order of the schema
+    char : 0;          // takes no space: the compiler may not check the bounds of a struct's last member
   } out;
   struct lacre_input {
     u32 version; // 1
@@ -35,6 +36,7 @@ static struct lacre_layout { // the profile requires the output below the input
     i64 lacre_parameter[PARAMETERS]; // use `parameter`: the compiler does not know that the two overlap
 #endif
     short sample[SAMPLES]; // channel after channel
+    char : 0;
   } in;
 } lacre_memory __attribute__((aligned(16)));
 
@@ -71,9 +73,9 @@ static inline i32 well_formed(u32 length) {
 
 #define EXPORT(name) __attribute__((export_name(#name))) i32 name
 EXPORT(abi_version)(void) { return 1; }
-EXPORT(input_ptr)(void) { return (i32)&input; }
+EXPORT(input_ptr)(void) { return (i32)(long)&input; }
 EXPORT(input_cap)(void) { return sizeof input; }
-EXPORT(output_ptr)(void) { return (i32)&lacre_memory.out; }
+EXPORT(output_ptr)(void) { return (i32)(long)&lacre_memory.out; }
 EXPORT(output_cap)(void) { return sizeof lacre_memory.out; }
 EXPORT(measure)(u32 length) {
   for (i32 i = 0; i < VALUES; i++)

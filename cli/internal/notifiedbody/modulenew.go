@@ -24,6 +24,10 @@ To build an existing algorithm, call it from a copy of that source, and run
 "sh build.sh entry.c algorithm.c". It may use floating point. If it includes
 math.h, stdlib.h or another header of the C library, it needs wasi-libc.
 
+The script adds checks for null pointers, array bounds, signed overflow and
+shifts, which end a measurement without a value. The README describes them, and
+how to switch them off with CHECKS_OFF.
+
 NAME is also the module's name. It begins with a letter, and has at most 46 of
 the characters a-z, 0-9 and -.`,
 		Example: `  lacre module new heat-meter`,

@@ -62,18 +62,20 @@ func measureCost(b *testing.B, compiled []byte, in abi.Input) {
 	b.ReportMetric(float64(len(lowered)), "bytes")
 }
 
-// compile builds an algorithm in testdata with the starter's script, and returns the module before lowering.
+// compile builds an algorithm in testdata with the starter's script and without the optional checks, and returns the
+// module before lowering.
 func compile(b *testing.B, name, source string) []byte {
 	testneed.Packages(b, "clang-19", "lld-19", "wasi-libc", "libclang-rt-19-dev-wasm32")
 	dir := filepath.Join(b.TempDir(), name)
 	check(b, Write(dir, "trial"))
 	check(b, os.CopyFS(filepath.Join(dir, "source"), os.DirFS(filepath.Join("testdata", name))))
-	copyInstead := filepath.Join(dir, "copy") // of: lacre module lower FROM --out TO
-	check(b, os.WriteFile(copyInstead, []byte("#!/bin/sh\ncp \"$3\" \"$5\"\n"), 0o700))
+	copyInstead := filepath.Join(dir, "copy") // of: lacre module lower FROM --symbols FILE --out TO
+	check(b, os.WriteFile(copyInstead, []byte("#!/bin/sh\ncp \"$3\" \"$7\"\n"), 0o700))
 
 	script := exec.CommandContext(b.Context(), "sh", "build.sh", "source/entry.c", "source/"+source)
 	script.Dir = dir
-	script.Env = append(os.Environ(), "CC=clang-19", "LACRE="+copyInstead)
+	script.Env = append(os.Environ(), "CC=clang-19", "LACRE="+copyInstead,
+		"CHECKS_OFF=null bounds overflow shift", "CFLAGS=-finline-functions")
 	if output, err := script.CombinedOutput(); err != nil {
 		b.Fatalf("%v\n%s", err, output)
 	}

@@ -92,16 +92,23 @@ func TestBuildExplainsWhatIsMissing(t *testing.T) {
 	}
 }
 
-func TestEveryInstalledClangMeetsTheProfile(t *testing.T) {
+// installedCompilers returns each version of clang that has its linker.
+func installedCompilers(t *testing.T) []string {
+	t.Helper()
 	testneed.Packages(t, "clang-19", "lld-19")
 	linkers, err := filepath.Glob("/usr/bin/wasm-ld-*")
 	check(t, err)
-	compilers := []string{""} // the script's own choice
+	var compilers []string
 	for _, linker := range linkers {
 		if compiler, err := exec.LookPath(strings.Replace(linker, "wasm-ld", "clang", 1)); err == nil {
 			compilers = append(compilers, compiler)
 		}
 	}
+	return compilers
+}
+
+func TestEveryInstalledClangMeetsTheProfile(t *testing.T) {
+	compilers := append(installedCompilers(t), "") // the last is the script's own choice
 	name := strings.Repeat("a", maxNameBytes)
 	for _, compiler := range compilers {
 		dir := newFolder(t, name)

@@ -15,6 +15,7 @@ clang-19                test  command -v clang-19
 gcc                     test  command -v gcc
 libc++-19-dev-wasm32    test  command -v clang-19 && test -f "${WASI_SYSROOT:-/usr}/lib/wasm32-wasi/libc++abi.a"
 libc6-dev               test  gcc -E -include stdio.h -
+libclang-rt-19-dev      test  test -f "$(clang-19 -print-resource-dir)/include/sanitizer/asan_interface.h"
 libclang-rt-19-dev-wasm32 test  test -f "$(clang-19 --target=wasm32-wasi -print-libgcc-file-name)"
 libssl-dev              test  gcc -E -include openssl/evp.h -
 lld-19                  test  command -v wasm-ld-19

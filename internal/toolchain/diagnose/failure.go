@@ -25,7 +25,7 @@ type Call struct {
 type Failure struct {
 	Outcome string `json:"outcome"` // the name of a sandbox.Outcome
 	Cause   string `json:"cause"`
-	// Calls has the function that trapped, followed by its callers.
+	// Calls has the function that trapped or failed a check, followed by its callers.
 	Calls  []Function `json:"calls,omitempty"`
 	Remedy string     `json:"remedy"`
 }

@@ -73,8 +73,9 @@ func (t *trace) explainTrap() explanation {
 		return explanation{"a NaN, an infinity or a number out of range was converted to an integer",
 			"check the number before the cast, and return a refusal's code if it does not fit"}
 	}
-	return explanation{"the instruction unreachable, which a failed assert, abort, __builtin_trap and undefined " +
-		"behaviour compile to", "look for these in the function and in those inlined into it"}
+	return explanation{"the instruction unreachable, which a failed assert, abort, __builtin_trap, undefined " +
+		"behaviour and an index outside a C++ container compile to",
+		"look for these in the function and in those inlined into it"}
 }
 
 func isOperatorNew(f Function) bool { return strings.HasPrefix(f.Name, "operator new") }

@@ -132,7 +132,9 @@ compile_checked() {
   fi
   if is_on null "$1"; then set -- "$@" -fsanitize=null,pointer-overflow; fi
   if is_on shift "$1"; then set -- "$@" -fsanitize=shift-exponent; fi
-  if is_on bounds "$1"; then set -- "$@" -fsanitize=array-bounds,vla-bound; fi
+  if is_on bounds "$1"; then
+    set -- "$@" -fsanitize=array-bounds,vla-bound -D_LIBCPP_HARDENING_MODE=_LIBCPP_HARDENING_MODE_FAST
+  fi
   # Without this option, newer compilers do not check an array at the end of a struct, such as input.sample.
   if [ "$major" -ge 15 ]; then set -- "$@" -fstrict-flex-arrays=1; fi
   compile "$@"
@@ -141,7 +143,8 @@ compile_checked() {
 # compile SOURCE OPTION... compiles one file. -mcpu=mvp excludes the extensions of WebAssembly. Without strength
 # reduction, loops run faster in the sandbox. The bytes must not depend on the folder or on the time. Nor should they
 # depend on this machine's mathematical library, with which the compiler evaluates built-in functions; only C++'s
-# <cmath> still uses those. The sanitizer makes a cast trap if the number does not fit into the integer.
+# <cmath> still uses those. The sanitizer makes a cast trap if the number does not fit into the integer. -fwrapv would
+# remove some of its other checks.
 compile() {
   case $1 in
   *.c) set -- -std=gnu11 -c "$@" ;;
@@ -150,7 +153,7 @@ compile() {
   if [ -n "$with_libc" ]; then
     set -- "$@" --target="$libc_target" -idirafter "$libc_headers"
   else
-    set -- "$@" --target=wasm32 -ffreestanding
+    set -- --target=wasm32 -ffreestanding "$@"
   fi
   eval "set -- \"\$@\" ${CFLAGS:-}"
   "$cc" -mcpu=mvp -O2 -mllvm -disable-lsr -fno-builtin -nostdlibinc -Wall -Wextra -Wfloat-conversion \
@@ -158,6 +161,12 @@ compile() {
     -D__DATE__='"Jan  1 1970"' -D__TIME__='"00:00:00"' -D__TIMESTAMP__='"Thu Jan  1 00:00:00 1970"' \
     -fsanitize=float-cast-overflow -fsanitize-minimal-runtime -fno-sanitize-recover=all \
     ${with_runtime:+-include "$here/lacre_runtime.h"} "$@" -fno-fast-math -ffp-contract=off -fno-wrapv
+}
+
+# warn_of_abs SOURCE OPTION... warns of abs with a floating-point or a wider argument. The compiler notices that only
+# with built-in functions, which compile leaves out. The source has compiled, so an error here would mean nothing.
+warn_of_abs() {
+  compile "$@" -fsyntax-only -fhosted -fbuiltin -Wno-everything -Wabsolute-value || true
 }
 
 # wraps MACRO prints the linker's option for each function that the headers wrap with the macro.
@@ -189,8 +198,10 @@ build() {
     object=$tmp/$number-${source##*/}.o
     if compile_checked "$source" -o "$object" -DLACRE_MACROS 2>"$tmp/warnings"; then
       cat "$tmp/warnings" >&2
+      warn_of_abs "$source" -DLACRE_MACROS
     else
       compile_checked "$source" -o "$object" || return 1
+      warn_of_abs "$source"
     fi
   done
   printf '#include "lacre_checks.h"\n' >"$tmp/runtime.c"
@@ -217,7 +228,7 @@ elif find_libc; then
   with_libc=yes
   with_runtime=yes
   build "$@" || fail "The build failed. Give all source files as arguments, and their include folders in CFLAGS." \
-    "On Debian, __multi3 and its like are in libclang-rt-$major-dev-wasm32, and C++ needs libc++-$major-dev-wasm32."
+    "On Debian, __divti3 and its like are in libclang-rt-$major-dev-wasm32, and C++ needs libc++-$major-dev-wasm32."
 else
   cat "$tmp/log" >&2
   fail "The build failed. If it lacks a standard header or function, it needs wasi-libc, which is not in $sysroot:" \
@@ -234,6 +245,8 @@ fi
 # A second link keeps the symbols, with which a refusal names variables. It has no influence on the module.
 mv "$tmp/linked.wasm" "$tmp/module.wasm"
 link_objects --emit-relocs 2>/dev/null || true
-"$lacre" module lower "$tmp/module.wasm" --symbols "$tmp/linked.wasm" --out "$stem.wasm"
+"$lacre" module lower "$tmp/module.wasm" --symbols "$tmp/linked.wasm" --out "$stem.wasm" ||
+  fail "If the module exceeds a limit, switch checks off for a large source: CHECKS_OFF='null:FILE bounds:FILE'." \
+    "CFLAGS=-finline-functions gives it fewer functions."
 echo "built $stem.wasm with $("$cc" --version | head -n 1) and $("$ld" --version)"
 if [ -n "${CHECKS_OFF:-}" ]; then printf 'checks that are off: %s\n' "$CHECKS_OFF"; fi
