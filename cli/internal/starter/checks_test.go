@@ -258,8 +258,8 @@ func TestChecksAreSwitchedOffByNameAndSource(t *testing.T) {
 	for _, fault := range faults {
 		library += fmt.Sprintf("int test_%s(void) { return %s; }\n", fault.check, fault.expression)
 		declarations += fmt.Sprintf("int test_%s(void);\n", fault.check)
-		mistakes = append(mistakes, mistake{expression: fault.expression})
-		mistakes = append(mistakes, mistake{expression: "test_" + fault.check + "()"})
+		mistakes = append(mistakes, mistake{expression: fault.expression},
+			mistake{expression: "test_" + fault.check + "()"})
 	}
 	f := folderWith(t, map[string]string{"entry.c": sourceWith(declarations, mistakes), "lib/a b.c": library})
 
@@ -364,7 +364,7 @@ func TestTheNativeRunFindsWhatTheChecksMiss(t *testing.T) {
 	f.write("trial.c", sourceWith("#include <stdlib.h>", mistakes))
 	compile, _, _ := strings.Cut(commands, "tail")
 	f.run(compile)
-	const run = "printf '%s' | ASAN_OPTIONS=symbolize=0 ./native 2 1000 %d 0"
+	const run = "printf '%s' | ASAN_OPTIONS=symbolize=0 ./native 2 1000 %d 0" //nolint:misspell // an option.
 	for i, m := range mistakes {
 		if output, _ := f.try(fmt.Sprintf(run, `1,2\r\n3, 4\r\n`, i)); !strings.Contains(output, m.want) {
 			t.Errorf("%s gives no %q:\n%s", m.expression, m.want, output)

@@ -131,7 +131,7 @@ func TestBuildReproducesABuiltInModule(t *testing.T) {
 	const source = "../../../algorithms/speed/c/speed.c"
 	dir := newFolder(t, "copy")
 	check(t, os.WriteFile(filepath.Join(dir, "copy.c"), []byte(read(t, source)), 0o600))
-	const withoutChecks = "CFLAGS=-fno-sanitize=all -finline-functions"
+	const withoutChecks = "CFLAGS=-fno-sanitize=all -finline-functions" //nolint:misspell // clang's option.
 	if output, err := build(dir, "CC=clang-19", "STACK_BYTES=4096", withoutChecks); err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
