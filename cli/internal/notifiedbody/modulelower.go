@@ -19,8 +19,8 @@ func NewModuleLower(a *base.App) *cobra.Command {
 		Short: "Translate a compiled module with floating point to the sandbox profile",
 		Long: `Translates a linked WebAssembly module to profile lacre/1. Floating point
 becomes integer code with the same IEEE 754 results, function pointers become
-direct calls, and the heap gets fixed memory. Recursion and imports are refused.
-The script build.sh of "lacre module new" runs this command.
+direct calls, and the heap gets fixed memory. Direct recursion and imports are
+refused. The script build.sh of "lacre module new" runs this command.
 
 The same file and the same release of lacre always give the same bytes. The
 names of the functions are written beside the module, as NAME.names.json, so
