@@ -54,6 +54,19 @@ END
   mv "$tmp/$target"/release/*.wasm "$tmp/linked.wasm"
 }
 
+# build OPTION... writes linked.wasm. Link-time optimisation removes the recursive code that formats a panic's
+# message. rustc puts the stack and the data below the input, as the profile requires. The linker's warnings cannot be
+# fatal, because lld 19 warns about the metadata in the libraries of rustc 1.63. A call with the wrong signature then
+# traps.
+build() {
+  set -- -C overflow-checks=on -C target-cpu=mvp -C linker="$linker" -C linker-flavor=wasm-ld \
+    -C link-arg=-zstack-size="${STACK_BYTES:-4096}" -C link-arg=--demangle -C link-arg=--no-fatal-warnings "$@"
+  case $source in
+  Cargo.toml | */Cargo.toml) with_cargo "$@" ;;
+  *) with_rustc "$@" ;;
+  esac
+}
+
 if [ $# -ne 2 ]; then
   echo "usage: $0 SOURCE.rs|FOLDER/Cargo.toml OUTPUT.wasm" >&2
   exit 2
@@ -69,14 +82,12 @@ target=wasm32-unknown-unknown
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
 
-# Both builds use link-time optimisation, which removes the recursive code that formats a panic's message.
-case $source in
-Cargo.toml | */Cargo.toml) build=with_cargo ;;
-*) build=with_rustc ;;
-esac
-# rustc puts the stack and the data below the input, as the profile requires. The linker's warnings cannot be fatal,
-# because lld 19 warns about the metadata in the libraries of rustc 1.63. A call with the wrong signature then traps.
-"$build" -C overflow-checks=on -C target-cpu=mvp -C linker="$linker" -C linker-flavor=wasm-ld \
-  -C link-arg=-zstack-size="${STACK_BYTES:-4096}" -C link-arg=--demangle -C link-arg=--no-fatal-warnings
-"$lacre" module lower "$tmp/linked.wasm" --out "$output" >&2
+build
+if ! "$lacre" module lower "$tmp/linked.wasm" --out "$output" >"$tmp/log" 2>&1; then
+  # A second build keeps the symbols, with which the refusal names variables.
+  mv "$tmp/linked.wasm" "$tmp/refused.wasm"
+  build -C link-arg=--emit-relocs 2>/dev/null
+  "$lacre" module lower "$tmp/refused.wasm" --symbols "$tmp/linked.wasm" --out "$output" >&2
+fi
+cat "$tmp/log" >&2
 sha256sum <"$output" | cut -d' ' -f1

@@ -71,3 +71,18 @@ printf '[profile.release.package.dependency]\noverflow-checks = false\n' >>first
 "$here/../build.sh" first/package/Cargo.toml wrapping.wasm
 gives_value wrapping.wasm "$in_dependency" 1 -2147483648
 panics wrapping.wasm 1
+
+# A refusal for size names the table, with rustc and with cargo.
+mkdir large
+cp "$here/../lacre.rs" large
+sed 's/^    let sum: i64 = .*/    let sum = WIDE_TABLE[input.sample(0, 0) as usize % WIDE_TABLE.len()];/' \
+  "$here/../thermometer.rs" >large/large.rs
+echo "static WIDE_TABLE: [i64; 9000] = [$(seq -s, 1000000000000000001 1000000000000009000)];" >>large/large.rs
+cat >large/Cargo.toml <<'END'
+package = { name = "large", version = "1.0.0", edition = "2021" }
+lib = { path = "large.rs" }
+END
+for source in large/large.rs large/Cargo.toml; do
+  if "$here/../build.sh" "$source" large.wasm >said 2>&1; then fail "$source: the build succeeded"; fi
+  grep -q WIDE_TABLE said || fail "$source: want the table's name"
+done

@@ -36,11 +36,22 @@ func (b Build) WithViolation(module []byte, err error) error {
 		return err
 	}
 	e, culprits := b.explain(module, broken)
-	lines := []error{fmt.Errorf("%w; %s", err, e.cause)}
-	for _, line := range culprits {
-		lines = append(lines, errors.New("  "+line))
+	return remedy.With(withLines(fmt.Errorf("%w; %s", err, e.cause), culprits), e.remedy)
+}
+
+// WithLargestParts adds the largest functions and variables of module to err.
+func (b Build) WithLargestParts(module []byte, err error) error {
+	culprits, _ := newInquiry(module, b).size()
+	return withLines(err, culprits)
+}
+
+// withLines returns err followed by the indented lines.
+func withLines(err error, lines []string) error {
+	parts := []error{err}
+	for _, line := range lines {
+		parts = append(parts, errors.New("  "+line))
 	}
-	return remedy.With(errors.Join(lines...), e.remedy)
+	return errors.Join(parts...)
 }
 
 // WithViolation is like [Build.WithViolation] for a module of which only the bytes are known.

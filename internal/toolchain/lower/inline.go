@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"sort"
+
+	"github.com/lacre-metrology/lacre/sandbox/profile"
 )
 
 // maxInlined bounds the number of calls that are replaced. More of them make a module larger, but hardly faster.
@@ -38,7 +40,8 @@ func inlineRoutines(m *module) {
 	}
 	fitting := sort.Search(len(sites), func(last int) bool {
 		inlineFirst(last + 1)
-		return checkProfile(m) != nil
+		_, err := profile.Check(encode(m))
+		return err != nil
 	})
 	inlineFirst(fitting)
 }

@@ -13,7 +13,6 @@
 package lower
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -55,11 +54,11 @@ func WithSymbols(compiled, symbols []byte) (*Lowered, error) {
 		return nil, err
 	}
 	fixMemory(m)
-	if err := unrollCycles(m); err != nil {
-		return nil, explain(m, build, err)
+	if err := unrollCycles(m, build); err != nil {
+		return nil, err
 	}
-	if err := checkProfile(m); err != nil {
-		return nil, explain(m, build, err)
+	if err := checkProfile(m, build); err != nil {
+		return nil, err
 	}
 	inlineRoutines(m)
 	keepReachable(m)
@@ -67,22 +66,22 @@ func WithSymbols(compiled, symbols []byte) (*Lowered, error) {
 	return &Lowered{Binary: encode(m), Names: m.names()}, nil
 }
 
-// checkProfile returns the first rule of the profile that m violates, which is usually one of its limits.
-func checkProfile(m *module) error {
-	_, err := profile.Check(encode(m))
-	return err
+// checkProfile explains the first rule of the profile that m violates, which is usually one of its limits.
+func checkProfile(m *module, build diagnose.Build) error {
+	binary := encode(m)
+	if _, err := profile.Check(binary); err != nil {
+		return withFunctions(build, m).WithViolation(binary, err)
+	}
+	return nil
 }
 
-// explain adds the cause and the culprits to an error of checkProfile. It returns any other error unchanged.
-func explain(m *module, build diagnose.Build, err error) error {
-	if _, isViolation := errors.AsType[*profile.Error](err); !isViolation {
-		return err
-	}
+// withFunctions returns build with the names and the origins of m's functions.
+func withFunctions(build diagnose.Build, m *module) diagnose.Build {
 	build.Names = m.names()
 	for _, f := range m.functions {
 		build.Added = append(build.Added, f.isRoutine || f.isDispatcher)
 	}
-	return build.WithViolation(encode(m), err)
+	return build
 }
 
 var abiExports = []string{

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/lacre-metrology/lacre/internal/toolchain/diagnose"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
 )
 
@@ -27,16 +28,17 @@ func (c *component) maxCopies() int { return len(c.members) * (len(c.counted) + 
 
 // unrollCycles removes the cycles from the call graph by copying functions. Each cycle must pass through a dispatcher.
 // A module without a cycle is left unchanged.
-func unrollCycles(m *module) error {
+func unrollCycles(m *module, build diagnose.Build) error {
 	if findCycle(m.functions) == nil {
 		return nil
 	}
 	// Copies only make a module larger. Refusing it here also bounds the cost of the analysis.
 	if !fitsProfile(m) {
-		return checkProfile(m)
+		return checkProfile(m, build)
 	}
 	functions := len(m.functions)
-	size := len(encode(m))
+	uncopied := encode(m)
+	build = withFunctions(build, m)
 
 	components := findComponents(m.functions)
 	if copyByLevel(m, components) && fitsProfile(m) {
@@ -45,12 +47,13 @@ func unrollCycles(m *module) error {
 	largest := slices.MaxFunc(components, func(a, b *component) int {
 		return cmp.Compare(a.maxCopies(), b.maxCopies())
 	})
-	return fmt.Errorf("the calls %s look like recursion, because a pointer counts as a call of every function of its "+
+	err := fmt.Errorf("the calls %s look like recursion, because a pointer counts as a call of every function of its "+
 		"type whose address is taken. Ruling that out takes up to %d copies each of %d functions, which do not fit: "+
 		"the module has %d of %d functions and %d of %d bytes without them; call some of these functions directly, "+
 		"give each level of pointers its own type, or make the module smaller",
 		describeCycle(findCycle(largest.members)), len(largest.counted)+1, len(largest.members),
-		functions, profile.MaxFunctions, size, profile.MaxModuleBytes)
+		functions, profile.MaxFunctions, len(uncopied), profile.MaxModuleBytes)
+	return build.WithLargestParts(uncopied, err)
 }
 
 // fitsProfile reports whether m is within the two limits of the profile that copying can exceed.

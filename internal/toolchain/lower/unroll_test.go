@@ -148,6 +148,7 @@ func TestRefusalsOfCyclesAreShort(t *testing.T) {
 		{named(ring.Encode(), longNames...), "(4082 more)"},
 		{named(pointerChain(240, nil), longNames[:240]...), "241 copies each of 241 functions"},
 		{pointerChain(3, bytes.Repeat(w.Op(0x01), 20000)), "4 copies each of 4 functions"},
+		{named(pointerChain(3, bytes.Repeat(w.Op(0x01), 20000)), "a", "b"), "\n  code: "},
 		{pointerChain(3, bytes.Repeat(w.Cat(w.I64Const(1<<62), w.Op(0x1a)), 1000)), "4 copies each of 4 functions"},
 	} {
 		_, err := Module(r.module)
