@@ -85,6 +85,10 @@ func TestColumnsOfLengths(t *testing.T) {
 		{"Kind", "00=quarter-hourly|15=monthly", `"monthly" in line 3`},
 		{"Span", "00=00:15|15=00:05", `"00:05" in line 3`},
 		{"Span (h)", "00=0.25|15=0.1", `"0.1" in line 3`},
+		{"Span (in seconds)", "00=900|15=437|30=900", `"437" in line 3`},
+		{"Span (actual)", "00=900|15=437|30=900", `"437" in line 3`},
+		{"Frequency", "00=15|15=15|30=60", `"60" in line 4`},
+		{"Interval", "00=hourly", `"hourly" in line 2`},
 		{"Hours", "00=0,25|15=0,25|30=1", `"1" in line 4`},
 		{"Interval", "00=15|15=5", `"5" in line 3`},
 		{"Interval", "00=5|15=5", "rename the column"},
@@ -97,6 +101,10 @@ func TestColumnsOfLengths(t *testing.T) {
 		{"Outdoors", "00=14|15=15|30=16", "[00=1 15=1 30=1]"},
 		{"Temperature", "00=15|15=15|30=16", "[00=1 15=1 30=1]"},
 		{"Current (A)", "00=15|15=15|30=16", "[00=1 15=1 30=1]"},
+		{"Tariff", "00=15|15=15|30=30", "[00=1 15=1 30=1]"},
+		{"Row", "00=15|15=16", "[00=1 15=1]"},
+		{"Interval", "00=14|15=15", "[00=1 15=1]"},
+		{"Interval", "15=00:15:00|30=00:30:00|45=00:45:00", "[15=1 30=1 45=1]"},
 		{"Rate", "00=0,25|15=0,25|30=0,30", "[00=1 15=1 30=1]"},
 		{"Interval", "00=14|15=15|30=16", "[00=1 15=1 30=1]"},
 		{"Resolution", "00=0,001|15=0,001", "[00=1 15=1]"},
@@ -127,6 +135,14 @@ func TestLengthsWithOtherFlags(t *testing.T) {
 	for minute := 5; minute <= 23*60+50; minute += 5 {
 		fmt.Fprintf(&evenRows, "2026-01-31 %02d:%02d,1\n", minute/60, minute%60)
 	}
+	var jittery strings.Builder
+	jittery.WriteString("start;import;Span\n")
+	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	for i := range 1000 {
+		fmt.Fprintf(&jittery, "%s;1;900.%03d\n", start.Format(time.RFC3339), i)
+		start = start.Add(15 * time.Minute)
+	}
+	fmt.Fprintf(&jittery, "%s;1;300\n", start.Format(time.RFC3339))
 	for name, c := range map[string]struct {
 		text    string
 		options Options
@@ -145,6 +161,11 @@ func TestLengthsWithOtherFlags(t *testing.T) {
 			Options{IgnoredColumns: []string{"3"}}, "[00=1 15=1]"},
 		"tariffs beside hours": {"start;import;Band\n2026-01-31T00:00Z;1;1\n2026-01-31T01:00Z;2;2",
 			Options{Columns: columns("2"), Minutes: 60}, "[00=1 00=2]"},
+		"the mains frequency beside hours": {
+			"start;import;Frequency\n2026-01-31T00:00Z;1;60.00\n2026-01-31T01:00Z;2;59.9",
+			Options{Columns: columns("2"), Minutes: 60}, "[00=1 00=2]"},
+		"more distinct lengths than are surveyed": {jittery.String(), Options{Columns: columns("2")},
+			`"300" in line 1002`},
 		"readings": {withLengths("Duration (s)", "00=3600|15=7"),
 			Options{Columns: columns("2"), Energy: readings}, "[00=0]"},
 		"ends in descending order": {"end,import,Duration\n2026-01-31T01:30Z,1,300\n2026-01-31T01:15Z,1,900",

@@ -1,10 +1,12 @@
 package intervalfile
 
 import (
+	"math"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 )
 
 // This file finds the columns whose cells resemble the lengths of rows although their headings announce none.
@@ -13,26 +15,29 @@ import (
 // smallestTellingNumber excludes the numbers that tariffs, phases and prices share with lengths.
 const smallestTellingNumber = 5
 
-var finalBrackets = regexp.MustCompile(`[(\[]([^()\[\]]+)[)\]]$`)
+// unitSymbol matches the end of a heading such as "Current (A)".
+var unitSymbol = regexp.MustCompile(`[(\[]([^()\[\]]{1,3})[)\]]$`)
 
-// findUnnamedLengths marks each unused column in which at least half of the chosen rows suggest a length. A cell does
-// so if it equals the step between the rows. Under "Interval", it also does if it repeats the cell above, because the
-// column then does not number the rows.
+// A suspect is an unused column that may have lengths.
+type suspect struct {
+	*column
+	step        time.Duration // between the rows
+	headingUnit time.Duration // or 0
+	isInterval  bool          // its heading is "Interval"
+	suggesting  int           // rows whose cells suggest a length
+}
+
+// findUnnamedLengths marks each unused column in which at least half of the chosen rows suggest a length.
 func (r *reader) findUnnamedLengths() error {
 	if r.hasEnd || r.Energy == readings {
 		return nil
 	}
 	step := min(r.shortestStep(), r.length())
-	stepCells := make([][]string, len(r.columns))
-	isIntervalColumn := make([]bool, len(r.columns))
+	suspects := make([]*suspect, len(r.columns))
 	for c := range r.columns {
-		if col := &r.columns[c]; col.mayHaveUnnamedLengths() && !namesOtherUnit(r.headings[c]) {
-			stepCells[c] = col.cellsOfLength(step)
-			isIntervalColumn[c] = intervalHeading.MatchString(col.words)
-		}
+		suspects[c] = newSuspect(&r.columns[c], r.headings[c], step)
 	}
 
-	suggesting := make([]int, len(r.columns))
 	chosen := 0
 	var previous row
 	for _, t := range r.body {
@@ -40,65 +45,94 @@ func (r *reader) findUnnamedLengths() error {
 			continue
 		}
 		follows := chosen > 0 && t.instants[0].Sub(previous.instants[0]).Abs() == step
-		for c, cell := range t.Cells[:min(len(t.Cells), len(r.columns))] {
-			repeats := isIntervalColumn[c] && follows && cell == previous.cell(c) && isLength(cell)
-			if repeats || slices.Contains(stepCells[c], cell) {
-				suggesting[c]++
+		for c, cell := range t.Cells[:min(len(t.Cells), len(suspects))] {
+			repeats := follows && cell == previous.cell(c)
+			if s := suspects[c]; s != nil && s.suggestsLength(cell, repeats) {
+				s.suggesting++
 			}
 		}
 		previous = t
 		chosen++
 	}
-	for c, count := range suggesting {
-		r.columns[c].resemblesLengths = count > 0 && 2*count >= chosen
+
+	for _, s := range suspects {
+		switch {
+		case s == nil || s.suggesting == 0:
+		case 2*s.suggesting == chosen:
+			s.resemblesLengths = !s.numbersTwoRows()
+		default:
+			s.resemblesLengths = 2*s.suggesting > chosen
+		}
 	}
 	return nil
 }
 
-// mayHaveUnnamedLengths reports whether nothing is known about the column's subject.
-func (col *column) mayHaveUnnamedLengths() bool {
-	return col.role == "" && col.unit == "" && !col.silent && !col.ignored && !col.dismissed
-}
-
-// namesOtherUnit reports whether a heading ends in a unit other than one of time, as "Current (A)" does.
-func namesOtherUnit(heading string) bool {
-	m := finalBrackets.FindStringSubmatch(heading)
-	return m != nil && timeUnitOf(fold(m[1])) == 0
-}
-
-// cellsOfLength returns the column's texts that can mean the given length. It returns none if all cells are the same,
-// because they then show no row that differs.
-func (col *column) cellsOfLength(length time.Duration) []string {
-	if len(col.texts) == 1 {
+// newSuspect returns nil if the column has a known subject, or if its first cells suggest no length.
+func newSuspect(col *column, heading string, step time.Duration) *suspect {
+	if col.role != "" || col.silent || col.ignored || col.dismissed {
 		return nil
 	}
-	lastWord := col.words[strings.LastIndex(col.words, " ")+1:]
-	headingUnit := timeUnitOf(lastWord)
-	if hourHeading.MatchString(col.words) { // it numbers the hours
-		headingUnit = 0
+	hasMainsFrequency := step == time.Hour && frequencyHeading.MatchString(col.words)
+	if hasMainsFrequency || tariffHeading.MatchString(col.words) || col.unit != "" || hasOtherUnit(heading) {
+		return nil
 	}
-	var cells []string
-	for _, cell := range col.texts {
-		number, unit, ok := splitLength(cell)
-		if !ok || minutesIn(cell) != 0 { // claimedLength reads the latter in any column
-			continue
-		}
-		matches := func(unit time.Duration) bool { return wholeMinutes(number, unit) == int64(length.Minutes()) }
-		switch {
-		case unit != 0:
-			ok = matches(unit)
-		case headingUnit != 0:
-			ok = matches(headingUnit)
-		case clockCell.MatchString(cell):
-			ok = slices.ContainsFunc(bareUnits, matches)
-		default:
-			ok = number >= smallestTellingNumber && slices.ContainsFunc(bareUnits, matches)
-		}
-		if ok {
-			cells = append(cells, cell)
-		}
+
+	s := &suspect{column: col, step: step, isInterval: intervalHeading.MatchString(col.words)}
+	if !hourHeading.MatchString(col.words) { // which numbers the hours
+		lastWord := col.words[strings.LastIndex(col.words, " ")+1:]
+		s.headingUnit = timeUnitOf(lastWord)
 	}
-	return cells
+	mayShowOddRow := len(col.texts) > 1 && slices.ContainsFunc(col.texts, s.equalsStep)
+	if !s.isInterval && !mayShowOddRow {
+		return nil
+	}
+	return s
+}
+
+// hasOtherUnit reports whether a heading ends in the symbol of a unit that is not one of time.
+func hasOtherUnit(heading string) bool {
+	m := unitSymbol.FindStringSubmatch(heading)
+	return len(m) > 1 && timeUnitOf(fold(m[1])) == 0
+}
+
+// suggestsLength reports whether a cell equals the step between the rows. Under "Interval", any length does if it
+// cannot be the row's number or time: it repeats the cell above, or has a word.
+func (s *suspect) suggestsLength(cell string, repeats bool) bool {
+	if minutesIn(cell) != 0 { // claimedLength reads it in any column
+		return false
+	}
+	isNoRowNumber := repeats || strings.ContainsFunc(cell, unicode.IsLetter)
+	if s.isInterval && isNoRowNumber && isLength(cell) {
+		return true
+	}
+	return s.equalsStep(cell)
+}
+
+// equalsStep reports whether a cell can mean the step between the rows.
+func (s *suspect) equalsStep(cell string) bool {
+	number, unit, ok := splitLength(cell)
+	matches := func(unit time.Duration) bool { return wholeMinutes(number, unit) == int64(s.step.Minutes()) }
+	switch {
+	case !ok:
+		return false
+	case unit != 0:
+		return matches(unit)
+	case s.headingUnit != 0:
+		return matches(s.headingUnit)
+	case number < smallestTellingNumber && !clockCell.MatchString(cell):
+		return false
+	}
+	return slices.ContainsFunc(bareUnits, matches)
+}
+
+// numbersTwoRows reports whether the column has only two consecutive numbers, such as 14 and 15.
+func (col *column) numbersTwoRows() bool {
+	if len(col.texts) != 2 {
+		return false
+	}
+	first, _, _ := splitLength(col.texts[0])
+	second, _, _ := splitLength(col.texts[1])
+	return math.Abs(first-second) == 1
 }
 
 // isLength reports whether a cell would state a length in a column of lengths.

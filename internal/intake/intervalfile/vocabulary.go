@@ -71,10 +71,9 @@ var (
 	// aboutTimes matches a title such as "Times mark the end of each interval".
 	aboutTimes = anyWord(`(?:start|beginning|end) of (?:the |each )?interval`,
 		`(?:interval|hour) (?:starting|beginning|ending)`)
-	hourHeading     = wholeText(`hour(?: ending| number)?|hora|heure|ora|stunde|uur|timme|tunti`)
-	periodHeading   = wholeText(`(?:settlement |trading )?(?:period[eo]?|interval+o?)(?: number)?|position`)
-	intervalHeading = wholeText(`(?:time )?interval+[eo]?`)
-	zoneHeading     = wholeText(`time ?zone|tz|tids[sz]one?|aikavyohyke|fuso orario`,
+	hourHeading   = wholeText(`hour(?: ending| number)?|hora|heure|ora|stunde|uur|timme|tunti`)
+	periodHeading = wholeText(`(?:settlement |trading )?(?:period[eo]?|interval+o?)(?: number)?|position`)
+	zoneHeading   = wholeText(`time ?zone|tz|tids[sz]one?|aikavyohyke|fuso orario`,
 		`zeitzone|tijdzone|fuso(?: horario)?|zona horaria|fuseau(?: horaire)?`)
 )
 
@@ -87,6 +86,11 @@ const (
 )
 
 var (
+	intervalHeading = wholeText(`(?:time )?interval+[eo]?`)
+	// The numbers under these headings can equal a length by chance.
+	tariffHeading    = anyWord(`tarie?f\w*`)
+	frequencyHeading = anyWord(`fre[qk]u\w+|hz`)
+
 	// lengthHeading matches headings such as "Interval length (min)". One of the groups has the remaining words,
 	// which may be a unit. "Interval" alone, or with hours, may number the rows.
 	lengthHeading = wholeText(`(?:(?:`+rowWords+`) ?)?(?:`+lengthWords+`)`+
