@@ -128,8 +128,8 @@ func (b *Block) judgeHeartbeat(it *item) error {
 	}
 	key, _ := MeterKeyAt(meter, p.nextCounter(meter))
 	if !b.verifier.Verify(key.Kind(), key, p.signed, p.signature) {
-		return reason.New(reason.BadSignature, "a heartbeat of meter %s does not verify under its %v%s", p.MeterID, key,
-			signature.Hint(key.Kind(), p.signature))
+		return reason.New(reason.BadSignature, "a heartbeat of meter %s does not verify under its %v%s",
+			p.MeterID, key, signature.Hint(key.Kind(), p.signature))
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"bytes"
+	"encoding/hex"
 	"fmt"
 	"reflect"
 	"strconv"
@@ -183,7 +184,7 @@ func (j *judging) place(h *sample.Sample) {
 	case j.before == nil:
 		j.say(CheckPrevious, h.Previous.IsZero(), "%s, want it absent in the first sample", orAbsent(h.Previous))
 	default:
-		j.say(CheckPrevious, h.Previous == j.before.Digest, "%s, but the previous sample has %s", orAbsent(h.Previous),
+		j.say(CheckPrevious, h.Previous == j.before.Digest, "%s, want the previous sample's %s", orAbsent(h.Previous),
 			j.before.Digest)
 	}
 	if j.before == nil {
@@ -218,8 +219,12 @@ func (j *judging) raw(given *Sample, h *sample.Sample) {
 	}
 	d := sample.DigestRaw(given.RawVector)
 	told := len(given.RawDigest) == 0 || bytes.Equal(given.RawDigest, d[:])
-	j.say(CheckRawDigest, told && h.RawDigest == d, "header %s, submission %x, of the %d bytes %s", h.RawDigest,
-		[]byte(given.RawDigest), len(given.RawVector), d)
+	submitted := "absent"
+	if len(given.RawDigest) > 0 {
+		submitted = hex.EncodeToString(given.RawDigest)
+	}
+	j.say(CheckRawDigest, told && h.RawDigest == d, "header %s, submission %s, of the %d bytes %s", h.RawDigest,
+		submitted, len(given.RawVector), d)
 	if _, err := vector.Decode(h.Encoding, h.Channels, h.SamplesPerChannel, given.RawVector); err != nil {
 		j.say(CheckRawVector, false, "%v", err)
 		return
