@@ -1,14 +1,15 @@
 package starter
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
-// wantRefusal builds a source, and expects a failure with each of the given texts.
-func wantRefusal(t *testing.T, file, source string, want ...string) {
+// wantRefusal builds a source, and expects a failure with each of the given texts. It returns the output.
+func wantRefusal(t *testing.T, file, source string, want ...string) string {
 	t.Helper()
 	f := folderWith(t, map[string]string{file: prologue + source})
 	output, err := f.try("sh build.sh " + file)
@@ -17,6 +18,7 @@ func wantRefusal(t *testing.T, file, source string, want ...string) {
 			t.Errorf("want a failure with %q, got %v:\n%s", text, err, output)
 		}
 	}
+	return output
 }
 
 func TestARefusalNamesTheLargestTables(t *testing.T) {
@@ -27,7 +29,8 @@ static const int *const volatile tables[] = {sine, cosine};
 __attribute__((noinline)) static int look_up(i64 i) { return tables[i & 1][i]; }
 static i32 run(void) { value[0] = look_up(parameter[0]); return VALID; }`
 	const path = `"look_up" -> variable "tables"`
-	wantRefusal(t, "entry.c", "#define LENGTH 20000"+source, ` 80000  variable "sine"`, ` 4000  variable "cosine"`, path)
+	wantRefusal(t, "entry.c", "#define LENGTH 20000"+source,
+		` 80000  variable "sine"`, ` 4000  variable "cosine"`, path)
 	wantRefusal(t, "entry.c", "#define LENGTH 500000"+source, "before lowering", ` 2000000  variable "sine"`, path)
 	wantRefusal(t, "entry.cpp", "#define LENGTH 20000"+source, ` 80000  variable "_ZL4sine"`, `"look_up(long long)"`)
 }
@@ -38,6 +41,31 @@ func TestARefusalNamesTheLargestArrays(t *testing.T) {
 static volatile char history[5000000];
 static i32 run(void) { return history[parameter[0]]; }`,
 		"with 65536 before the first variable", `5000000  variable "history"`)
+}
+
+func TestARefusalGivesOnlyAdviceThatApplies(t *testing.T) {
+	testtier.Integration(t)
+	needLibc(t)
+	const run = "\nstatic i32 run(void) { return f(parameter[0]); }"
+	for source, want := range map[string]string{
+		"int f(int n) { return n < 2 ? n : f(n - 1) * f(n - 2); }":         "recursion",
+		"#include <stdio.h>\nint f(int n) { return printf(\"%d\", n); }":   "remove calls such as printf",
+		"volatile char large[8 << 20];\nint f(int n) { return large[n]; }": "STACK_BYTES",
+	} {
+		output := wantRefusal(t, "entry.c", source+run, want)
+		for _, advice := range []string{"CHECKS_OFF", "-finline-functions", "--max-memory"} {
+			if strings.Contains(output, advice) {
+				t.Errorf("the refusal mentions %s:\n%s", advice, output)
+			}
+		}
+	}
+
+	var chain strings.Builder
+	chain.WriteString("volatile int step;\nstatic int f0(int n) { return n; }\n")
+	for i := range 300 {
+		fmt.Fprintf(&chain, "static int f%d(int n) { return f%d(n) + step; }\n", i+1, i)
+	}
+	wantRefusal(t, "entry.c", chain.String()+"#define f f300"+run, "CFLAGS=-finline-functions", "CHECKS_OFF")
 }
 
 func TestARefusalShowsThePathToAnImport(t *testing.T) {

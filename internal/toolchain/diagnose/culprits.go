@@ -97,7 +97,7 @@ type share struct {
 func (q *inquiry) size() (lines []string, remedy string) {
 	shares := []share{
 		{len(q.module.content(profile.SectionData)), q.data, shrinkData},
-		{len(q.module.content(profile.SectionCode)), q.code, q.codeRemedy()},
+		{len(q.module.content(profile.SectionCode)), q.code, q.withChecksOff(shrinkCode)},
 		{q.module.customBytes, q.custom, removeCustom},
 	}
 	slices.SortStableFunc(shares, func(a, b share) int { return cmp.Compare(b.bytes, a.bytes) })
@@ -156,27 +156,24 @@ func (q *inquiry) code() []string {
 	return listLargest(heading, functions, q.module)
 }
 
-// codeRemedy mentions the starter's checks if the module has one that can be switched off.
-func (q *inquiry) codeRemedy() string {
+// withChecksOff adds the starter's checks to a remedy for too much code, if the module has one that can be switched
+// off.
+func (q *inquiry) withChecksOff(remedy string) string {
 	for _, f := range q.module.defined {
 		if _, isCheck := explainCheck(f.name); isCheck {
-			return shrinkCode + dropChecks
+			return remedy + dropChecks
 		}
 	}
-	return shrinkCode
+	return remedy
 }
 
 func (q *inquiry) custom() []string {
 	return []string{fmt.Sprintf("names and debugging information: %d bytes", q.module.customBytes)}
 }
 
-// memory lists the largest variables, if the memory is too large from the start.
+// memory lists the largest variables.
 func (q *inquiry) memory() []string {
-	pages := q.module.memoryPages()
-	if pages <= profile.MaxMemoryPages {
-		return nil
-	}
-	heading := fmt.Sprintf("memory: %d bytes", int64(pages)*profile.PageBytes)
+	heading := fmt.Sprintf("memory: %d bytes", int64(q.module.memoryPages())*profile.PageBytes)
 	if q.whyNoSymbols != "" {
 		return []string{heading + "; " + q.whyNoSymbols}
 	}

@@ -73,9 +73,11 @@ func (t *trace) explainTrap() explanation {
 		return explanation{"a NaN, an infinity or a number out of range was converted to an integer",
 			"check the number before the cast, and return a refusal's code if it does not fit"}
 	}
-	return explanation{"the instruction unreachable, which a failed assert, abort, __builtin_trap, undefined " +
-		"behaviour and an index outside a C++ container compile to",
-		"look for these in the function and in those inlined into it"}
+	// The compiler's check local-bounds and the checks of libc++ call no function that could tell them apart.
+	return explanation{"the instruction unreachable, which stands for an access outside an array or outside a C++ " +
+		"container, a failed assert, abort, __builtin_trap or undefined behaviour",
+		"look for these in the function and in those inlined into it, first for a pointer past the end of a table; " +
+			"if an access is correct, switch its check off with CHECKS_OFF=bounds:FILE"}
 }
 
 func isOperatorNew(f Function) bool { return strings.HasPrefix(f.Name, "operator new") }

@@ -27,7 +27,8 @@ const (
 var checks = map[string]check{
 	"type_mismatch": {"null", explanation{"a null pointer was used", nullRemedy}},
 	"pointer_overflow": {"null", explanation{
-		"an index or offset was applied to a null pointer, or took a pointer beyond all addresses", nullRemedy}},
+		"an index or offset was applied to a null pointer, or took a pointer beyond all addresses",
+		"check that the pointer is not null, and that an unsigned index has not gone below 0"}},
 	nullArgument: {"null", explanation{"a null pointer was passed to the C library", nullRemedy}},
 	"out_of_bounds": {"bounds", explanation{"an index is outside its array",
 		"check the index first, or make the array larger"}},

@@ -73,8 +73,14 @@ func (b Build) explain(module []byte, broken *profile.Error) (e explanation, cul
 		e.remedy = cmp.Or(advice, e.remedy)
 	case profile.ReasonFunctionCount:
 		culprits = q.code()
+		e.remedy = q.withChecksOff(e.remedy)
+	case profile.ReasonLocals, profile.ReasonNesting, profile.ReasonBlocks:
+		e.remedy = q.withChecksOff(e.remedy)
 	case profile.ReasonMemory:
-		culprits = q.memory()
+		if q.module.memoryPages() > profile.MaxMemoryPages {
+			culprits = q.memory()
+			e.remedy = "make the largest arrays smaller, or reduce SAMPLES or STACK_BYTES"
+		}
 	}
 	return e, culprits
 }
@@ -121,7 +127,7 @@ var byReason = map[profile.Reason]explanation{
 		`write it as in #define MODULE "gas-meter 1.0.0", and include lacre.h in one source file only`},
 	profile.ReasonMemory: {
 		fmt.Sprintf("the memory can grow, or exceeds %d MiB", profile.MaxMemoryPages*profile.PageBytes>>20),
-		"make --max-memory the initial size; if that is too large, reduce SAMPLES, arrays, heap or stack"},
+		"link with --max-memory equal to the initial size, or build it with build.sh"},
 	profile.ReasonType: {"a function returns several values", compileForMVP},
 	profile.ReasonValueType: {"the module uses a type that is neither an integer nor a C pointer, such as a reference",
 		compileForMVP},
@@ -130,7 +136,8 @@ var byReason = map[profile.Reason]explanation{
 	profile.ReasonFunctionCount: {
 		fmt.Sprintf("the module has more than %d functions, including those of libraries, or is damaged",
 			profile.MaxFunctions),
-		"remove printf and unused code, and declare small functions static inline so that the compiler inlines them"},
+		"remove printf and unused code, and declare small functions static inline so that the compiler inlines " +
+			"them, or build with CFLAGS=-finline-functions sh build.sh"},
 	profile.ReasonGlobalCount: {
 		fmt.Sprintf("the module has more than %d WebAssembly globals; C variables do not count", profile.MaxGlobals),
 		"compile without -fPIC, and link without --export-all"},

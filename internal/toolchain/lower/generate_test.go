@@ -380,7 +380,8 @@ func (g *dispatchGenerator) addDispatchingFunction() {
 		}
 	}
 	result := g.resultOf(index)
-	g.module.AddFunction(firstHelperType+rank(result), generatedLocals, body, count(-1), g.expression(result, 1), w.End)
+	g.module.AddFunction(firstHelperType+rank(result), generatedLocals,
+		body, count(-1), g.expression(result, 1), w.End)
 }
 
 // counterOf returns the address of a function's count of active calls. Those in the table come first, by their slots.

@@ -16,8 +16,8 @@ const recursionName = "call_indirect.recursion"
 //
 // Every cycle passes through one of the counted members. The level of a call is the number of active calls of those.
 // Without recursion, each is active at most once, so the level never exceeds len(counted). Each member gets one copy
-// for each level, and a counted member is called at the next level. That leaves no cycle, and assumes nothing about the
-// values of pointers.
+// for each level, and a counted member is called at the next level. That leaves no cycle, and assumes nothing about
+// the values of pointers.
 type component struct {
 	members []*function
 	counted functionSet // never has a dispatcher, which can be active twice without recursion
