@@ -341,7 +341,8 @@ func TestModuleRunShowsNoExtremeAsValid(t *testing.T) {
 	f.run(withoutLibc + " sh build.sh entry.c")
 	output, err := f.try(`lacre module run entry.wasm --schema schema.json --recording one.csv --rate 1 --scale 1 ` +
 		`--parameter "pulse_volume=1 mL" --parameter "uncertainty=0 %"`)
-	if err == nil || !strings.Contains(output, "one.csv: INVALID_RESULT,") || !strings.Contains(output, "no measured") {
+	explained := strings.Contains(output, "one.csv: INVALID_RESULT,") && strings.Contains(output, "no measured")
+	if err == nil || !explained {
 		t.Errorf("got %v:\n%s", err, output)
 	}
 }

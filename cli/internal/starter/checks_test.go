@@ -83,6 +83,8 @@ func TestMistakesTrapWithEveryInstalledClang(t *testing.T) {
 		{"null[5]", "applied to a null pointer"},
 		{"null[100000 * two] = 1", "applied to a null pointer"},
 		{"*(null + two)", "applied to a null pointer"},
+		{"({ int *p = grid[1]; p[1u - two]; })", "an unsigned index has not gone below 0"},
+		{"*(grid[1] + (1u - two))", "CHECKS_OFF=bounds:FILE"},
 		{"no_row->second", "a null pointer was used"},
 		{"no_row->rest[two]", "a null pointer was used"},
 		{"no_row[1].second", "applied to a null pointer"},
@@ -105,6 +107,7 @@ func TestMistakesTrapWithEveryInstalledClang(t *testing.T) {
 		{"100 / (zero ? 5 : 0)", "by zero"},
 		{"1 << 16 * two", "CHECKS_OFF=shift:FILE"},
 		{"8 >> -two", "shift count"},
+		{"(unsigned short)highest * (unsigned short)highest", "CHECKS_OFF=overflow:FILE"},
 		{"-two << 4", ""},
 	}
 	// A local variable named value selects the second form of lacre.h.
@@ -122,6 +125,51 @@ func TestMistakesTrapWithEveryInstalledClang(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// tables has a search that runs off the end, and correct code that forms the same pointers.
+const tables = `
+struct point { double x, y; };
+static const struct point curve[3] = {{1, 10}, {2, 20}, {3, 30}};
+static int look_up(int x) {
+  int i = 0;
+  while (i < 3 && curve[i].x < x)
+    i++;
+  const struct point *p = &curve[i];
+  return p->y;
+}
+static int total(void) {
+  int sum = 0;
+  for (const struct point *p = curve; p < &curve[two + 1]; p++)
+    sum += p->y;
+  return sum;
+}
+int few[4], many[40];
+static int from_end(int n) { return (two ? many + 40 : few + 4)[-n] + (zero ? few + 4 : many + 40)[-n]; }`
+
+func TestAPointerIntoAKnownArrayHasItsBoundsChecked(t *testing.T) {
+	mistakes := []mistake{
+		{"look_up(two + 2)", "an access outside an array"},
+		{"({ struct row copy = rows[two]; copy.first; })", "an access outside an array"},
+		{"({ int *p = many; p[20 * two] = 1; })", "CHECKS_OFF=bounds:FILE"},
+	}
+	f := folderWith(t, map[string]string{"entry.c": sourceWith(tables, mistakes)})
+	f.run(withoutLibc + " sh build.sh entry.c")
+	f.wantExplained(mistakes)
+
+	f.run(withoutLibc + " CHECKS_OFF=bounds sh build.sh entry.c")
+	f.wantExplained([]mistake{{mistakes[0].expression, ""}})
+}
+
+func TestAPointerToTheEndOfAnArrayIsAllowed(t *testing.T) {
+	testtier.Integration(t)
+	correct := []mistake{{"look_up(two + 1)", ""}, {"total()", ""}, {"from_end(20 * two)", ""}}
+	f := folderWith(t, map[string]string{"entry.c": sourceWith(tables, correct)})
+	for _, compiler := range installedCompilers(t) {
+		t.Log(compiler)
+		f.run(withoutLibc + " CC=" + compiler + " sh build.sh entry.c")
+		f.wantExplained(correct)
 	}
 }
 
@@ -348,7 +396,9 @@ func TestTheNativeRunFindsWhatTheChecksMiss(t *testing.T) {
 	f := folderWith(t, nil)
 	readme := read(t, f.dir, "README.md")
 	commands, _, _ := strings.Cut(strings.Split(readme, "```sh\n")[2], "```")
-	if output := strings.TrimSpace(f.run(commands)); output == "" || !strings.Contains(readme, "`"+output+"`") {
+	// Without CC, the commands must find a compiler that has only a name such as clang-19.
+	output := strings.TrimSpace(f.run("unset CC\n" + commands))
+	if output == "" || !strings.Contains(readme, "`"+output+"`") {
 		t.Errorf("the README does not show the output %q", output)
 	}
 
@@ -358,12 +408,17 @@ func TestTheNativeRunFindsWhatTheChecksMiss(t *testing.T) {
 		{"({ struct row copy = *no_row; copy.second; })", "SEGV"},
 		{"({ struct row copy = rows[two]; copy.first; })", "global-buffer-overflow"},
 		{"input.sample[3 * two]", "use-after-poison"},
-		{"highest << two", "left shift"},
+		{"({ int *p = malloc(4); free(p); free(p); 0; })", "double-free"},
+		{`({ char *p = "ab"; p[zero] = 'c'; })`, "SEGV"},
+		{"gain", "global-buffer-overflow"},
+		{"-two << 8", "code 0, values -512 0 0"},
+		{"1 << 16 * two", "shift exponent"},
 		{"1000 * input.sample[1] + input.sample[input.samples]", "code 0, values 3002 0 0"},
 	}
-	f.write("trial.c", sourceWith("#include <stdlib.h>", mistakes))
+	f.write("trial.c", sourceWith("#include <stdlib.h>\nextern double gain;", mistakes))
+	f.write("gain.c", "float gain = 1;")
 	compile, _, _ := strings.Cut(commands, "tail")
-	f.run(compile)
+	f.run(strings.Replace(compile, "native.c", "native.c gain.c", 1))
 	const run = "printf '%s' | ASAN_OPTIONS=symbolize=0 ./native 2 1000 %d 0" //nolint:misspell // an option.
 	for i, m := range mistakes {
 		if output, _ := f.try(fmt.Sprintf(run, `1,2\r\n3, 4\r\n`, i)); !strings.Contains(output, m.want) {

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Builds a module of profile lacre/1, and names it after the first source: sh build.sh [ENTRY.c [SOURCE.c...]]
 # A source may also be a .cpp file, in C++ without exceptions or run-time type information.
+# sh build.sh --print-compiler prints the compiler that a build would use.
 #
 #   CFLAGS        more options for the compiler, such as -I and -D, quoted as in a shell
 #   CHECKS_OFF    checks to switch off: null, bounds, overflow or shift. NAME applies to all sources, and NAME:PATTERN
@@ -20,21 +21,6 @@ fail() {
 }
 
 here=$(dirname "$0")
-[ $# -gt 0 ] || set -- "$here/@NAME@.c"
-stem=${1%.*}
-with_cpp=
-for source; do
-  case $source in
-  [!-]*.c) ;;
-  [!-]*.cpp) with_cpp=yes ;;
-  *) fail "$source is not a source file." "usage: sh build.sh [ENTRY.c [SOURCE.c...]]" ;;
-  esac
-  rm -f "$stem.wasm" "$stem.names.json" # before any failure, so that none leaves an old module
-  [ -f "$source" ] || fail "$source does not exist"
-done
-for header in lacre_float.h lacre_runtime.h lacre_checks.h; do
-  [ -f "$here/$header" ] || fail "$header is not beside build.sh. Copy it from the same starter folder."
-done
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
 
@@ -77,6 +63,14 @@ find_compiler() {
     version=$((version - 1))
   done
   return 1
+}
+
+require_compiler() {
+  find_compiler || fail "$problem" \
+    "Install clang and lld 13 or later, or give their paths in CC and WASM_LD:" \
+    "  Debian, Ubuntu  apt-get install clang lld" \
+    "  Fedora          dnf install clang lld" \
+    "  macOS           brew install llvm lld; export CC=\"\$(brew --prefix llvm)/bin/clang\""
 }
 
 # find_libc sets libc, libc_target and libc_headers, or fails.
@@ -134,6 +128,8 @@ compile_checked() {
   if is_on shift "$1"; then set -- "$@" -fsanitize=shift-exponent; fi
   if is_on bounds "$1"; then
     set -- "$@" -fsanitize=array-bounds,vla-bound -D_LIBCPP_HARDENING_MODE=_LIBCPP_HARDENING_MODE_FAST
+    # In older compilers, this check can trap on a correct pointer that points into one of two arrays.
+    if [ "$major" -ge 19 ]; then set -- "$@" -fsanitize=local-bounds; fi
   fi
   # Without this option, newer compilers do not check an array at the end of a struct, such as input.sample.
   if [ "$major" -ge 15 ]; then set -- "$@" -fstrict-flex-arrays=1; fi
@@ -209,12 +205,29 @@ build() {
   link_objects
 }
 
+if [ "$*" = --print-compiler ]; then
+  require_compiler
+  printf '%s\n' "$cc"
+  exit
+fi
+
+[ $# -gt 0 ] || set -- "$here/@NAME@.c"
+stem=${1%.*}
+with_cpp=
+for source; do
+  case $source in
+  [!-]*.c) ;;
+  [!-]*.cpp) with_cpp=yes ;;
+  *) fail "$source is not a source file." "usage: sh build.sh [ENTRY.c [SOURCE.c...]]" ;;
+  esac
+  rm -f "$stem.wasm" "$stem.names.json" # before any failure, so that none leaves an old module
+  [ -f "$source" ] || fail "$source does not exist"
+done
+for header in lacre_float.h lacre_runtime.h lacre_checks.h; do
+  [ -f "$here/$header" ] || fail "$header is not beside build.sh. Copy it from the same starter folder."
+done
 validate_checks_off "$@"
-find_compiler || fail "$problem" \
-  "Install clang and lld 13 or later, or give their paths in CC and WASM_LD:" \
-  "  Debian, Ubuntu  apt-get install clang lld" \
-  "  Fedora          dnf install clang lld" \
-  "  macOS           brew install llvm lld; export CC=\"\$(brew --prefix llvm)/bin/clang\""
+require_compiler
 
 lacre=${LACRE:-lacre}
 installed "$lacre" || fail "$lacre was not found. Put the program lacre on the PATH, or give its path in LACRE."
@@ -245,8 +258,6 @@ fi
 # A second link keeps the symbols, with which a refusal names variables. It has no influence on the module.
 mv "$tmp/linked.wasm" "$tmp/module.wasm"
 link_objects --emit-relocs 2>/dev/null || true
-"$lacre" module lower "$tmp/module.wasm" --symbols "$tmp/linked.wasm" --out "$stem.wasm" ||
-  fail "If the module exceeds a limit, switch checks off for a large source: CHECKS_OFF='null:FILE bounds:FILE'." \
-    "CFLAGS=-finline-functions gives it fewer functions."
+"$lacre" module lower "$tmp/module.wasm" --symbols "$tmp/linked.wasm" --out "$stem.wasm" || exit 1
 echo "built $stem.wasm with $("$cc" --version | head -n 1) and $("$ld" --version)"
 if [ -n "${CHECKS_OFF:-}" ]; then printf 'checks that are off: %s\n' "$CHECKS_OFF"; fi

@@ -41,8 +41,8 @@ ROUND_TO(long long, llrintl, long double, rintl)
 typedef __SIZE_TYPE__ size_t;
 static _Bool heap_exhausted;
 
-// build.sh has the linker put these functions in front of the C library's. They also see the libraries' own calls, such
-// as those of strdup and operator new.
+// build.sh has the linker put these functions in front of the C library's. They also see the libraries' own calls,
+// such as those of strdup and operator new.
 #define WATCH_HEAP(name, result, parameters, arguments, failed) \
   result __real_##name parameters; \
   result __wrap_##name parameters { \
