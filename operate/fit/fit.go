@@ -15,6 +15,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	_ "github.com/lacre-metrology/lacre/algorithms/all" // fills the registry of instruments
@@ -23,6 +24,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/sandbox"
 )
 
@@ -68,6 +70,7 @@ func Check(ctx context.Context, module []byte, schema *approval.Schema, fuelLimi
 		return nil, err
 	}
 	r = &Report{Verdict: receipt.Verified}
+	outcomes := map[sandbox.Outcome]int{}
 	for i, v := range append(recordings, Vectors(len(schema.Parameters))...) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -75,10 +78,11 @@ func Check(ctx context.Context, module []byte, schema *approval.Schema, fuelLimi
 		if have, want := len(v.Parameters), len(schema.Parameters); have != want {
 			return nil, fmt.Errorf("%s has %d parameters, but the schema has %d", v.Name, have, want)
 		}
-		code, err := r.run(program, schema, fuelLimit, v)
+		code, outcome, err := r.run(program, schema, fuelLimit, v)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", v.Name, err)
 		}
+		outcomes[outcome]++
 		if i < len(recordings) {
 			r.Recordings = append(r.Recordings, schema.CodeName(code))
 		}
@@ -88,10 +92,11 @@ func Check(ctx context.Context, module []byte, schema *approval.Schema, fuelLimi
 	}
 	switch {
 	case r.Measured > 0:
-		r.Detail = fmt.Sprintf("%d runs gave %d values, %d refusals and %d failures, all defined by the schema",
-			r.Runs, r.Measured, r.Refused, r.Failed)
+		r.Detail = fmt.Sprintf("%s gave %s and %s, all defined by the schema",
+			plural.Count(r.Measured+r.Refused, "run"), plural.Count(r.Measured, "value"),
+			plural.Count(r.Refused, "refusal"))
 		if r.Failed > 0 {
-			r.Detail += " (a failure is a test signal that exceeds the module's capacity or fuel, or causes a trap)"
+			r.Detail += "; no result to compare for " + listFailures(outcomes)
 		}
 	case r.Failed == r.Runs:
 		r.Verdict, r.Detail = receipt.Undecidable, fmt.Sprintf("all %d runs crashed or used up the fuel limit of %d",
@@ -103,15 +108,31 @@ func Check(ctx context.Context, module []byte, schema *approval.Schema, fuelLimi
 	return r, nil
 }
 
-// run runs one vector, counts the result and returns its code.
-func (r *Report) run(program *sandbox.Program, schema *approval.Schema, fuelLimit uint64, v Vector) (uint32, error) {
+// listFailures returns a text such as "39 inputs too long for the module, 1 input that caused a trap".
+func listFailures(outcomes map[sandbox.Outcome]int) string {
+	var texts []string
+	add := func(outcome sandbox.Outcome, cause string) {
+		if n := outcomes[outcome]; n > 0 {
+			texts = append(texts, plural.Count(n, "input")+" "+cause)
+		}
+	}
+	add(sandbox.InputTooLarge, "too long for the module")
+	add(sandbox.OutOfFuel, "that used up the fuel limit")
+	add(sandbox.Trapped, "that caused a trap")
+	add(sandbox.MalformedOutput, "that gave a malformed output")
+	return strings.Join(texts, ", ")
+}
+
+// run runs one vector, counts the result, and returns its code and how the run ended.
+func (r *Report) run(program *sandbox.Program, schema *approval.Schema, fuelLimit uint64,
+	v Vector) (uint32, sandbox.Outcome, error) {
 	input, err := abi.EncodeInput(v.Input)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	result, err := program.Run(input, fuelLimit)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	r.Runs++
 	output, err := claim.ParseResult(result.Output)
@@ -124,7 +145,7 @@ func (r *Report) run(program *sandbox.Program, schema *approval.Schema, fuelLimi
 		r.Verdict, r.Detail = receipt.Refuted, fmt.Sprintf("for %s, the module's result is not in the schema: %s",
 			v.Name, unfit.Detail)
 	case err != nil:
-		return 0, err
+		return 0, 0, err
 	case output.Code == abi.CodeValid:
 		r.Measured++
 	case output.Code == abi.CodeExecutionFailed:
@@ -132,7 +153,7 @@ func (r *Report) run(program *sandbox.Program, schema *approval.Schema, fuelLimi
 	default:
 		r.Refused++
 	}
-	return output.Code, nil
+	return output.Code, result.Outcome, nil
 }
 
 const seed = 1 // seed of the simulated recordings

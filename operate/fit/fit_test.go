@@ -1,6 +1,7 @@
 package fit_test
 
 import (
+	"math"
 	"os"
 	"strings"
 	"testing"
@@ -38,6 +39,8 @@ func TestResultsAreComparedWithTheSchema(t *testing.T) {
 		{"no refusals in the schema", speed.Module(), codes, speed.FuelLimit, receipt.Refuted,
 			"not among the schema's 0 refusals"},
 		{"another module", read("constant.wasm"), schema(3), 10_000, receipt.Verified, "all defined"},
+		{"fuel for the short inputs only", speed.Module(), own, 300_000, receipt.Verified,
+			" inputs that used up the fuel limit"},
 		{"three values for a schema of four", read("constant.wasm"), schema(4), 10_000, receipt.Refuted,
 			"with 3 values, the schema has 4"},
 		{"a fuel limit that suffices for nothing", read("constant.wasm"), schema(3), 0, receipt.Undecidable,
@@ -64,5 +67,14 @@ func TestARecordingDecidesWhatTheVectorsCannot(t *testing.T) {
 		[]fit.Vector{wrong}); err == nil || !strings.Contains(err.Error(),
 		"passage.csv has 1 parameters, but the schema has 7") {
 		t.Errorf("a recording with other parameters: %v", err)
+	}
+}
+
+func TestTheProposedFuelLimitDoesNotOverflow(t *testing.T) {
+	for used, want := range map[uint64]uint64{0: 1, 1251: 5100, 1 << 60: 47e17, 1<<62 - 1: math.MaxUint64,
+		1 << 62: math.MaxUint64, math.MaxUint64: math.MaxUint64} {
+		if got := fit.FuelLimit([]fit.Result{{Fuel: used}}); got != want {
+			t.Errorf("for a use of %d, got %d, want %d", used, got, want)
+		}
 	}
 }

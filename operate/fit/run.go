@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/core/approval"
@@ -69,10 +70,14 @@ func Run(ctx context.Context, module []byte, schema *approval.Schema, fuelLimit 
 }
 
 // FuelLimit suggests a fuel limit for an approval: four times the highest use in results, rounded up to two
-// significant digits. The margin allows for longer recordings.
+// significant digits. The margin allows for longer recordings. If the result would overflow, it is the highest uint64.
 func FuelLimit(results []Result) uint64 {
+	const mostWithMargin = 18e18 / 4 // 18e18 is the highest uint64 with two significant digits
 	most := uint64(1)
 	for _, r := range results {
+		if r.Fuel > mostWithMargin {
+			return math.MaxUint64
+		}
 		most = max(most, 4*r.Fuel)
 	}
 	unit := uint64(1)
