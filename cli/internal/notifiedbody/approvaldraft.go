@@ -54,9 +54,10 @@ gets the next statement number from the network. To work offline, give
 
 For a module that is not built in, the schema and the fuel limit come from the
 report of "lacre module test --out", which must be about this module. The
-command finds the report's recordings by name, and checks their digests. It
-searches the files and folders of --recording, and then the report's folder and
-its subfolders.
+command repeats the type test, and writes no draft unless every figure matches.
+It finds the report's recordings and reference table by their digests: in the
+files and folders of --recording, and then in the report's folder and its
+subfolders. Without --module, such a report must be about the default module.
 
 If you give both --fuel-limit and --schema, nothing is taken from the report,
 and its recordings are not needed. --fuel-limit limits the work of one run.
@@ -94,8 +95,8 @@ start that is still ahead. A different module needs a new approval.`,
 	d.termFlags(c.Flags())
 	d.fitting.Flags(c.Flags())
 	f := c.Flags()
-	f.Lookup("recording").Usage = "file or folder with the report's recordings; with --rate, an additional input " +
-		"for the schema check (repeat)"
+	f.Lookup("recording").Usage = "file or folder with the report's recordings and reference table; with --rate, " +
+		"an additional input for the schema check (repeat)"
 	f.Lookup("predecessor").Usage += ", if --sequence is above 1"
 	f.StringVar(&d.renew, "renew", "", "`file` of the approval to renew")
 	base.IgnoredWith(c, "policy", "require", "of")
@@ -154,10 +155,14 @@ func (d *approvalDraft) draft(ctx context.Context, a *base.App, desk *drafting.D
 	first := drafting.Approval{Terms: terms, Module: d.module, Schema: d.schema,
 		FuelLimit: ifGiven(d.changed("fuel-limit"), d.fuelLimit), From: d.validFrom, Trial: d.fitting.Trial(a),
 		Manufacturer: d.manufacturer, ManufacturerKey: func() (signature.Key, error) { return d.manufacturerKey(a) },
-		Recordings: d.fitting.Recording.Files}
+		ModuleOmitted: !d.changed("module"), Recordings: d.fitting.Recording.Files,
+		ReadRecording: base.LabReader(io.Discard, false)}
 	ownSettings := statements.FormatFlags("rate", "parameter", "values")
-	if !slices.ContainsFunc(ownSettings, d.changed) {
-		first.ReadRecording = base.LabReader(io.Discard, false)
+	if slices.ContainsFunc(ownSettings, d.changed) {
+		first.OwnTrial = func(table string) (_ drafting.Trial, err error) {
+			d.fitting.Recording.Files, err = a.ListRecordings(first.Recordings, table)
+			return d.fitting.Trial(a), err
+		}
 	}
 	return desk.DraftApproval(ctx, first)
 }
@@ -201,7 +206,8 @@ func (d *approvalDraft) manufacturerKey(a *base.App) (key signature.Key, err err
 		}
 	}
 	if d.key == "" {
-		return key, base.Usage("without a network directory, give --manufacturer-key or --manufacturer-public")
+		return key, base.Usage("the manufacturer's key is missing: give the network's directory with --network, or " +
+			"give --manufacturer-key or --manufacturer-public")
 	}
 	public, err := a.PublicHalf(d.key, d.passphraseFile)
 	if err != nil {

@@ -62,6 +62,9 @@ func TestAnApprovalFromAReportIsShownAndThenNamesTheInstallation(t *testing.T) {
 	author.do("Tarefas", "tasks?lang=pt-BR")
 	author.do(`falta a gravação "a.csv"`, "form/approve", form...)
 	author.do("a.csv não é a gravação ensaiada", "form/approve", with("recording@a.csv=1,2\n")...)
+	edited := strings.Replace(form[1], `"samples": 3,`, `"samples": 30,`, 1)
+	author.do("foi repetido com outro resultado", "form/approve",
+		slices.Concat([]string{form[0], edited, tested}, form[2:])...)
 	draft := author.do("todas as gravações do relatório (1 ao todo)", "form/approve", with(tested)...)
 	author.do("Colocada", draft.path, "action=save", "key=0", "share=yes")
 
@@ -71,8 +74,9 @@ func TestAnApprovalFromAReportIsShownAndThenNamesTheInstallation(t *testing.T) {
 	check(t, err)
 	signer := start(t, inbox, body, maker)
 	review := signer.firstInInbox()
-	for _, want := range []string{"pressure, in steps of 1 hPa", fmt.Sprint(result.ProposedFuelLimit(), " for one run"),
-		`the report lists the recording "a.csv"`, result.Recordings[0].SHA256} {
+	fuel := fmt.Sprint(result.ProposedFuelLimit(), " for one run")
+	for _, want := range []string{"pressure, in steps of 1 hPa", fuel, `the report lists the recording "a.csv"`,
+		result.Recordings[0].SHA256} {
 		if !strings.Contains(html.UnescapeString(review.body), want) {
 			t.Errorf("the signer does not see %q", want)
 		}

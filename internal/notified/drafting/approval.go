@@ -48,12 +48,15 @@ type Approval struct {
 	// ManufacturerKey returns the public key that the approval names.
 	ManufacturerKey func() (signature.Key, error)
 	From            time.Time // the default is an hour ago
-	Trial           Trial
+	Trial           Trial     // applies only if NeedsReport is false
+	ModuleOmitted   bool      // Module is a default, so the report must not be about another module
 
 	// The following fields apply only if NeedsReport is true.
-	Recordings []string // files and folders to search for the report's recordings, before the report's own folder
-	// ReadRecording, if not nil, replaces Trial with a trial on a recording of the report, with the report's settings.
-	ReadRecording labtest.Reader
+	Recordings    []string       // files and folders to search for the report's files, before the report's own folder
+	ReadRecording labtest.Reader // required
+	// OwnTrial, if not nil, returns a trial on Recordings with the user's settings. table is the path of the report's
+	// reference table, if it has one. Without OwnTrial, the trial is on a recording of the report.
+	OwnTrial func(table string) (Trial, error)
 }
 
 // DraftApproval drafts the approval of a module, after running the module to compare its results with the schema.
@@ -77,6 +80,9 @@ func (d *Desk) DraftApproval(ctx context.Context, a Approval) (*Draft, error) {
 	}
 	draft := statement.Approval(statement.Place{}, now, cmp.Or(known, instrument.Default().Current()), *a.NotifiedBody,
 		a.Manufacturer, manufacturer, *a.Policy, digest.Zero)
+	if err := a.refuseOtherModule(draft); err != nil {
+		return nil, err
+	}
 	var report *labtest.Report
 	if a.NeedsReport() {
 		if report, err = a.readLabReport(); err != nil {
@@ -100,13 +106,13 @@ func (d *Desk) DraftApproval(ctx context.Context, a Approval) (*Draft, error) {
 			return nil, err
 		}
 	}
-	if report != nil {
-		if a.Trial, err = d.takeFromReport(ctx, &a, report, draft); err != nil {
-			return nil, err
-		}
-	}
 	if a.FuelLimit != nil {
 		draft.FuelLimit = cmp.Or(*a.FuelLimit, draft.FuelLimit)
+	}
+	if report != nil {
+		if a.Trial, err = d.takeFromReport(ctx, &a, report, module, draft); err != nil {
+			return nil, err
+		}
 	}
 	if err := d.demandFit(ctx, a.Trial, module, draft); err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/internal/notified/labtest"
 	"github.com/lacre-metrology/lacre/operate/fit"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
@@ -38,19 +39,19 @@ func (a *Approval) readLabReport() (*labtest.Report, error) {
 	return report, nil
 }
 
-// takeFromReport fills in the schema and the fuel limit that a omits, and checks the report's recordings. It returns
-// the trial for the module. draft must already name the module, and have the schema if a gives one.
-func (d *Desk) takeFromReport(ctx context.Context, a *Approval, report *labtest.Report,
+// takeFromReport fills in the schema and the fuel limit that a omits, and checks them by repeating the type test. It
+// returns the trial for the module. draft must already name the module, and have the schema and the limit that a gives.
+func (d *Desk) takeFromReport(ctx context.Context, a *Approval, report *labtest.Report, module []byte,
 	draft *approval.Approval) (Trial, error) {
 	if report.Module != draft.Module.String() {
 		return Trial{}, mismatch("the report is about module %.80q, but %s has the SHA-256 %s: give the module that "+
 			"was tested, or repeat the type test", report.Module, a.Module, draft.Module)
 	}
-	if err := d.takeSchema(a, report, draft); err != nil {
+	if err := a.takeSchema(report, draft); err != nil {
 		return Trial{}, err
 	}
 	if a.FuelLimit == nil {
-		if err := d.takeFuelLimit(report, draft); err != nil {
+		if err := takeFuelLimit(report, draft); err != nil {
 			return Trial{}, err
 		}
 	}
@@ -59,24 +60,89 @@ func (d *Desk) takeFromReport(ctx context.Context, a *Approval, report *labtest.
 	if err != nil {
 		return Trial{}, err
 	}
+	trial, err := a.trialOn(report, found)
+	if err != nil {
+		return Trial{}, err
+	}
+	if err := repeatTest(ctx, a, report, module, found, draft.FuelLimit); err != nil {
+		return Trial{}, err
+	}
+
+	if a.Schema == "" {
+		d.note("schema from the report: parameters [%s], values [%s]", listSteps(draft.Schema.Parameters),
+			listSteps(draft.Schema.Values))
+	}
+	if a.FuelLimit == nil {
+		d.note("fuel limit from the report: %d", draft.FuelLimit)
+	}
 	if n := len(report.Recordings); n > 0 {
 		d.note("found every recording of the report (%d in all), with the right digest", n)
 	}
-	if a.ReadRecording == nil {
-		return a.Trial, nil
+	d.note("repeated the type test: every figure matches the report")
+	return trial, nil
+}
+
+// trialOn returns the user's own trial, or else a trial on a recording of the report, with the report's settings.
+func (a *Approval) trialOn(report *labtest.Report, found labtest.Found) (Trial, error) {
+	if a.OwnTrial != nil {
+		var table string
+		if report.Accuracy != nil {
+			table = found[report.Accuracy.Content]
+		}
+		return a.OwnTrial(table)
 	}
-	var vectors []fit.Vector
-	if example, ok := report.Example(found, a.ReadRecording); ok {
-		vectors = append(vectors, example)
+	if err := report.RefuseUnlisted(a.Recordings); err != nil {
+		return Trial{}, err
 	}
 	run := func(ctx context.Context, module []byte, schema *approval.Schema, fuelLimit uint64) (*fit.Report, error) {
+		var vectors []fit.Vector
+		if example, ok := report.Example(found, a.ReadRecording); ok {
+			vectors = append(vectors, example)
+		}
 		return fit.Check(ctx, module, schema, fuelLimit, vectors)
 	}
 	return Trial{Run: run, Parameters: true}, nil
 }
 
+// repeatTest returns an error unless the same test gives the same report. fuelLimit is the approval's.
+func repeatTest(ctx context.Context, a *Approval, report *labtest.Report, module []byte, found labtest.Found,
+	fuelLimit uint64) error {
+	if report.ExceedsFuel(max(fuelLimit, maxOfferedFuel)) {
+		return wrong("fuel-limit", "the type test cannot be rerun, because its fuel limit of %d exceeds the "+
+			"approval's of %d: approve that limit, or repeat the test with the lower one", report.FuelLimit, fuelLimit)
+	}
+	verdict, detail := report.Rerun(ctx, module, found, a.ReadRecording)
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	switch verdict {
+	case receipt.Verified:
+		return nil
+	case receipt.Refuted:
+		return mismatch("the type test was repeated with another result, so ask for a new report: %s", detail)
+	}
+	return fmt.Errorf("the type test could not be repeated, so nothing is taken from its report, which %s", detail)
+}
+
+// refuseOtherModule returns an error if the user named no module, and the report of a test on recordings is about
+// another one than the default.
+func (a *Approval) refuseOtherModule(draft *approval.Approval) error {
+	if !a.ModuleOmitted {
+		return nil
+	}
+	text, err := userfile.Read(a.TestReport, typeapproval.MaxReportBytes)
+	if err != nil {
+		return fmt.Errorf("test report: %w", err)
+	}
+	if found := labtest.Classify(text, draft); found.OnRecordings && found.Class == labtest.OtherModule {
+		return wrong("module", "%s is not about the default module, %s %s: give the module that was tested with "+
+			"--module", a.TestReport, draft.ModuleName, draft.ModuleVersion)
+	}
+	return nil
+}
+
 // takeSchema gives draft the report's schema. If a has a schema, it must be the same.
-func (d *Desk) takeSchema(a *Approval, report *labtest.Report, draft *approval.Approval) error {
+func (a *Approval) takeSchema(report *labtest.Report, draft *approval.Approval) error {
 	if a.Schema != "" {
 		if !draft.Schema.Equal(&report.Schema) {
 			return mismatch("the module was tested with a schema that differs from %s: leave out --schema, or "+
@@ -88,13 +154,11 @@ func (d *Desk) takeSchema(a *Approval, report *labtest.Report, draft *approval.A
 		return mismatch("the report's schema is not valid, so repeat the type test: %w", err)
 	}
 	draft.Schema = report.Schema
-	d.note("schema from the report: parameters [%s], values [%s]", listSteps(draft.Schema.Parameters),
-		listSteps(draft.Schema.Values))
 	return nil
 }
 
 // takeFuelLimit gives draft the fuel limit that the type test proposed.
-func (d *Desk) takeFuelLimit(report *labtest.Report, draft *approval.Approval) error {
+func takeFuelLimit(report *labtest.Report, draft *approval.Approval) error {
 	found := report.Classify(draft)
 	var limit uint64
 	if found.Report != nil {
@@ -105,11 +169,10 @@ func (d *Desk) takeFuelLimit(report *labtest.Report, draft *approval.Approval) e
 		return mismatch("the type test proposes no fuel limit (%s): correct the cause, and repeat the test",
 			found.Detail)
 	case limit > maxOfferedFuel:
-		return wrong("fuel-limit", "the type test proposes a fuel limit of %d, but at most %d is taken from a report: "+
-			"if the module needs that much, give it with --fuel-limit", limit, maxOfferedFuel)
+		return wrong("fuel-limit", "the type test proposes a fuel limit of %d, but at most %d is taken from a "+
+			"report: if the module needs that much, give it with --fuel-limit", limit, maxOfferedFuel)
 	}
 	draft.FuelLimit = limit
-	d.note("fuel limit from the report: %d", limit)
 	return nil
 }
 

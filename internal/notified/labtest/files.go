@@ -1,10 +1,8 @@
 package labtest
 
 import (
-	"context"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -87,37 +85,4 @@ func StatedRate(path string) (uint64, error) {
 		return 0, fmt.Errorf("%s: %w", path, err)
 	}
 	return uint64(file.RateHz) * 1000, nil
-}
-
-// Found holds the paths of files by their content.
-type Found map[Content]string
-
-// Find searches files and folders, including subfolders, for the report's recordings and reference table. It reads
-// only files of a matching size, and skips those that it cannot read.
-func (r *Report) Find(ctx context.Context, places []string) (Found, error) {
-	sizes := map[int64]bool{}
-	for _, recording := range r.Recordings {
-		sizes[recording.Bytes] = true
-	}
-	if r.Accuracy != nil {
-		sizes[r.Accuracy.Bytes] = true
-	}
-	found := Found{}
-	visit := func(path string, _ fs.DirEntry, _ error) error {
-		if info, err := os.Stat(path); err == nil && sizes[info.Size()] {
-			if content, err := readContent(path); err == nil {
-				found[content] = path
-			}
-		}
-		return ctx.Err()
-	}
-	for _, place := range places {
-		if target, err := filepath.EvalSymlinks(place); err == nil {
-			place = target
-		}
-		if err := filepath.WalkDir(place, visit); err != nil {
-			return nil, err
-		}
-	}
-	return found, nil
 }

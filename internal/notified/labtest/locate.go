@@ -6,139 +6,209 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/internal/text/usererr"
 )
 
-// maxSearched bounds the files and folders that one search by name visits.
+// maxSearched bounds the entries that Locate visits in the report's folder, which may be a whole home directory.
 const maxSearched = 100_000
 
-// Locate finds the report's recordings by name, and checks their digests. It searches the given files and folders
-// first, and then folder for the names that they lack.
-//
-// The report is untrusted, so its names are only compared with those of existing files, and never used as paths.
-func (r *Report) Locate(ctx context.Context, given []string, folder string) (Found, error) {
-	wanted, err := r.recordingNames()
-	if err != nil {
+// Found holds the paths of files by their content.
+type Found map[Content]string
+
+// Find searches files and folders, including subfolders, for the report's recordings and reference table. It reads
+// only files of a matching size, and skips those that it cannot read.
+func (r *Report) Find(ctx context.Context, places []string) (Found, error) {
+	s := newSearch(r.files())
+	if err := s.addPlaces(ctx, places); err != nil {
 		return nil, err
 	}
-	s := &search{wanted: wanted, paths: map[string][]string{}}
-	for _, place := range given {
-		if err := s.add(ctx, place); err != nil {
-			return nil, err
-		}
-	}
-	for name := range s.paths {
-		delete(s.wanted, name)
-	}
-	if len(s.wanted) > 0 {
-		if err := s.add(ctx, folder); err != nil {
-			return nil, err
-		}
-	}
-
-	found := Found{}
-	for _, recording := range r.Recordings {
-		if err := ctx.Err(); err != nil {
-			return nil, err
-		}
-		paths := s.paths[recording.Name]
-		if err := recording.checkFiles(paths); err != nil {
-			return nil, err
-		}
-		found[recording.Content] = paths[0]
-	}
-	return found, nil
+	return s.found, nil
 }
 
-// recordingNames returns the names of the recordings. It refuses those that a type test would not have written.
-func (r *Report) recordingNames() (map[string]bool, error) {
+// Locate is like Find, but also searches folder if necessary, and returns an error if a file is missing.
+//
+// The report is untrusted, so its names only explain a missing file, and are never used as paths.
+func (r *Report) Locate(ctx context.Context, given []string, folder string) (Found, error) {
+	if err := r.checkNames(); err != nil {
+		return nil, err
+	}
+	for _, place := range given {
+		if _, err := os.Stat(place); err != nil {
+			return nil, fmt.Errorf("recordings: %w", err)
+		}
+	}
+	s := newSearch(r.files())
+	if err := s.addPlaces(ctx, given); err != nil {
+		return nil, err
+	}
+	// A changed file that the user gave is not replaced with one from elsewhere.
+	if err := s.refuseChanged(); err != nil {
+		return nil, err
+	}
+	if len(s.missing()) > 0 {
+		if err := s.addReportFolder(ctx, folder, maxSearched); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.refuseChanged(); err != nil {
+		return nil, err
+	}
+	if missing := s.missing(); len(missing) > 0 {
+		return nil, wrongRecording("the report's %s %.80q was not found: put it beside the report, or give it or its "+
+			"folder with --recording", missing[0].kind, missing[0].name)
+	}
+	return s.found, nil
+}
+
+// RefuseUnlisted returns an error if one of the given paths is a file that the report does not list.
+func (r *Report) RefuseUnlisted(given []string) error {
+	listed := map[Content]bool{}
+	for _, f := range r.files() {
+		listed[f.Content] = true
+	}
+	for _, path := range given {
+		if info, err := os.Stat(path); err == nil && info.IsDir() {
+			continue
+		}
+		content, err := readContent(path)
+		if err != nil {
+			return fmt.Errorf("recordings: %w", err)
+		}
+		if !listed[content] {
+			return wrongRecording("%s is not a file of the type test: leave it out, or give its --rate and other "+
+				"settings to run the module on it", path)
+		}
+	}
+	return nil
+}
+
+// A listedFile is a file that a report depends on.
+type listedFile struct {
+	Content
+	kind, name string
+}
+
+func (r *Report) files() []listedFile {
+	var files []listedFile
+	for _, recording := range r.Recordings {
+		files = append(files, listedFile{recording.Content, "recording", recording.Name})
+	}
+	if a := r.Accuracy; a != nil {
+		files = append(files, listedFile{a.Content, "reference table", a.Table})
+	}
+	return files
+}
+
+// checkNames refuses names of recordings that a type test would not have written.
+func (r *Report) checkNames() error {
 	const remedy = `repeat "lacre module test", and do not edit its report`
 	if len(r.Recordings) > maxRecordings {
-		return nil, mismatch("the report lists %d recordings, but a type test takes at most %d: %s",
-			len(r.Recordings), maxRecordings, remedy)
+		return mismatch("the report lists %d recordings, but a type test takes at most %d: %s", len(r.Recordings),
+			maxRecordings, remedy)
 	}
 	names := map[string]bool{}
 	for _, recording := range r.Recordings {
 		name := recording.Name
 		if name != filepath.Base(name) || name == ".." {
-			return nil, mismatch("the report lists the recording %.80q, which is not a file name: %s", name, remedy)
+			return mismatch("the report lists the recording %.80q, which is not a file name: %s", name, remedy)
 		}
 		if names[name] {
-			return nil, mismatch("the report lists the recording %.80q twice: %s", name, remedy)
+			return mismatch("the report lists the recording %.80q twice: %s", name, remedy)
 		}
 		names[name] = true
 	}
-	return names, nil
+	return nil
 }
 
-// A search collects the files that have one of the wanted names.
+// A search collects the paths of the wanted files.
 type search struct {
-	wanted  map[string]bool
-	paths   map[string][]string // by name
-	visited int
+	wanted []listedFile
+	sizes  map[int64]bool // of wanted; files of other sizes are not read
+	found  Found
+	byName map[string]string // a path for the name of each file that was seen
 }
 
-// add searches a file, or a folder and its subfolders. Inside a folder, it skips links, special files, and folders
-// that are hidden or cannot be read.
-func (s *search) add(ctx context.Context, place string) error {
-	info, err := os.Stat(place)
-	if err != nil {
-		return fmt.Errorf("recordings: %w", err)
+func newSearch(wanted []listedFile) *search {
+	s := &search{wanted: wanted, sizes: map[int64]bool{}, found: Found{}, byName: map[string]string{}}
+	for _, f := range wanted {
+		s.sizes[f.Bytes] = true
 	}
-	if !info.IsDir() {
-		s.consider(place)
-		return nil
-	}
-	root := place + string(filepath.Separator) // so that the walk enters a folder that is itself a link
-	return filepath.WalkDir(root, func(path string, entry fs.DirEntry, unreadable error) error {
-		s.visited++
-		switch {
-		case s.visited > maxSearched:
-			return wrongRecording("the search for the report's recordings stopped after %d files in %s: give their "+
-				"folder with --recording", maxSearched, place)
-		case unreadable != nil: // a recording in there is reported as missing
-		case entry.Type().IsRegular():
+	return s
+}
+
+// addPlaces searches files, and folders with their subfolders.
+func (s *search) addPlaces(ctx context.Context, places []string) error {
+	for _, place := range places {
+		err := filepath.WalkDir(resolveLinks(place), func(path string, _ fs.DirEntry, _ error) error {
 			s.consider(path)
-		case entry.IsDir() && path != root && strings.HasPrefix(entry.Name(), "."):
+			return ctx.Err()
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addReportFolder searches a folder that the user did not name. It skips hidden subfolders, and returns an error
+// after limit entries.
+func (s *search) addReportFolder(ctx context.Context, folder string, limit int) error {
+	root := resolveLinks(folder)
+	visited := 0
+	return filepath.WalkDir(root, func(path string, entry fs.DirEntry, unreadable error) error {
+		visited++
+		if visited > limit {
+			return wrongRecording("the search for the report's recordings stopped after %d files in %s: give their "+
+				"folder with --recording", limit, folder)
+		}
+		if unreadable == nil && entry.IsDir() && path != root && strings.HasPrefix(entry.Name(), ".") {
 			return fs.SkipDir
 		}
+		s.consider(path)
 		return ctx.Err()
 	})
 }
 
-func (s *search) consider(path string) {
-	if name := FileAt(path).Name; s.wanted[name] {
-		s.paths[name] = append(s.paths[name], path)
+// resolveLinks lets a walk enter a folder that is itself a link.
+func resolveLinks(path string) string {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		return target
 	}
+	return path
 }
 
-// checkFiles returns an error unless there is a file with the recording's name, and all such files have its content.
-func (r *Recording) checkFiles(paths []string) error {
-	if len(paths) == 0 {
-		return wrongRecording("the report's recording %.80q was not found: put it beside the report, or give it or "+
-			"its folder with --recording", r.Name)
+// consider records a regular file. One that cannot be read is later reported as missing.
+func (s *search) consider(path string) {
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() {
+		return
 	}
-	var same, changed string
-	for _, path := range paths {
+	if s.sizes[info.Size()] {
 		content, err := readContent(path)
 		if err != nil {
-			return fmt.Errorf("the report's recording %.80q: %w", r.Name, err)
+			return
 		}
-		if content == r.Content {
-			same = path
-		} else {
-			changed = path
+		if s.found[content] == "" {
+			s.found[content] = path
 		}
 	}
-	switch {
-	case same == "":
-		return mismatch("%s is not the recording that was tested, whose SHA-256 is %.64q: give the unchanged file "+
-			"with --recording, or repeat the type test", changed, r.SHA256)
-	case changed != "":
-		return wrongRecording("%s was tested, but %s has the same name and other contents: choose the tested file "+
-			"with --recording, or rename the other", same, changed)
+	s.byName[FileAt(path).Name] = path
+}
+
+func (s *search) missing() []listedFile {
+	return slices.DeleteFunc(slices.Clone(s.wanted), func(f listedFile) bool { return s.found[f.Content] != "" })
+}
+
+// refuseChanged returns an error if the search has seen the name of a missing file.
+func (s *search) refuseChanged() error {
+	for _, f := range s.missing() {
+		if path, ok := s.byName[f.name]; ok {
+			return mismatch("%s is not the %s that was tested, whose SHA-256 is %.64q: give the unchanged file with "+
+				"--recording, or repeat the type test", path, f.kind, f.SHA256)
+		}
 	}
 	return nil
 }

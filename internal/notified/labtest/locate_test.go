@@ -26,8 +26,8 @@ func TestLocateIsBounded(t *testing.T) {
 	if _, err := r.Locate(t.Context(), nil, t.TempDir()); err == nil || !strings.Contains(err.Error(), "at most") {
 		t.Errorf("too many recordings: got %v", err)
 	}
-	s := search{visited: maxSearched}
-	if err := s.add(t.Context(), t.TempDir()); err == nil || !strings.Contains(err.Error(), "--recording") {
+	err := newSearch(nil).addReportFolder(t.Context(), "testdata", 1)
+	if err == nil || !strings.Contains(err.Error(), "--recording") {
 		t.Errorf("too many files: got %v", err)
 	}
 }

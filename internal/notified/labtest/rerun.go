@@ -79,7 +79,8 @@ func (r *Report) compare(again Report) (receipt.Verdict, string) {
 	return receipt.Verified, "every figure matches the report, and both engines agree"
 }
 
-// Example returns the first of the found recordings that gave a value, as an input for a check of the schema.
+// Example returns the first of the found recordings that gave a value, as an input for a check of the schema. It
+// skips files that cannot be read, which only Rerun reports.
 func (r *Report) Example(found Found, read Reader) (fit.Vector, bool) {
 	for _, recording := range r.Recordings {
 		path := found[recording.Content]
