@@ -40,7 +40,7 @@ func (a *Approval) readLabReport() (*labtest.Report, error) {
 }
 
 // takeFromReport fills in the schema and the fuel limit that a omits, and checks them by repeating the type test. It
-// returns the trial for the module. draft must already name the module, and have the schema and the limit that a gives.
+// returns the trial for the module. draft must already name the module, and have a's schema and limit, if any.
 func (d *Desk) takeFromReport(ctx context.Context, a *Approval, report *labtest.Report, module []byte,
 	draft *approval.Approval) (Trial, error) {
 	if report.Module != draft.Module.String() {
