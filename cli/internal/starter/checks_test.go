@@ -173,6 +173,19 @@ func TestAPointerToTheEndOfAnArrayIsAllowed(t *testing.T) {
 	}
 }
 
+func TestALibrarysErrorExitCanBeReplacedAsTheReadmeAdvises(t *testing.T) {
+	testtier.Integration(t)
+	needLibc(t)
+	const stubs = `#include <stdlib.h>
+int printf(const char *format, ...) { return 0; }
+void exit(int status) { abort(); }`
+	mistakes := []mistake{{`({ printf("bad input: %d\n", two); exit(1); 0; })`, "abort was called"}}
+	source := sourceWith("#include <stdio.h>\n#include <stdlib.h>", mistakes)
+	f := folderWith(t, map[string]string{"entry.c": source, "stubs.c": stubs})
+	f.run("sh build.sh entry.c stubs.c")
+	f.wantExplained(mistakes)
+}
+
 func TestASingleValueHasItsBoundsChecked(t *testing.T) {
 	mistakes := []mistake{{"value[two - 1] = 1", "outside its array"}}
 	source := strings.Replace(sourceWith("", mistakes), "VALUES = 3", "VALUES = 1", 1)
