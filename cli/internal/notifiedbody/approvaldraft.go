@@ -157,7 +157,10 @@ func (d *approvalDraft) draft(ctx context.Context, a *base.App, desk *drafting.D
 		Manufacturer: d.manufacturer, ManufacturerKey: func() (signature.Key, error) { return d.manufacturerKey(a) },
 		ModuleOmitted: !d.changed("module"), Recordings: d.fitting.Recording.Files,
 		ReadRecording: base.LabReader(io.Discard, false)}
-	ownSettings := statements.FormatFlags("rate", "parameter", "values")
+	ownSettings := []string{"rate", "parameter", "values"}
+	if len(first.Recordings) > 0 {
+		ownSettings = statements.FormatFlags(ownSettings...)
+	}
 	if slices.ContainsFunc(ownSettings, d.changed) {
 		first.OwnTrial = func(table string) (_ drafting.Trial, err error) {
 			d.fitting.Recording.Files, err = a.ListRecordings(first.Recordings, table)

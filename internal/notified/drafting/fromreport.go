@@ -19,6 +19,9 @@ import (
 // that ends a run, both while drafting and on every endorser. A test with the default fuel proposes less.
 const maxOfferedFuel = 1_000_000_000
 
+const tooMuchFuelForRerun = "the type test cannot be rerun, because its fuel limit of %d exceeds the approval's of " +
+	"%d: approve that limit, or repeat the test with the lower one"
+
 // NeedsReport reports whether the schema or the fuel limit must come from the test report.
 func (a *Approval) NeedsReport() bool {
 	incomplete := a.Schema == "" || a.FuelLimit == nil
@@ -74,6 +77,10 @@ func (d *Desk) takeFromReport(ctx context.Context, a *Approval, report *labtest.
 	}
 	if a.FuelLimit == nil {
 		d.note("fuel limit from the report: %d", draft.FuelLimit)
+		if sufficient := report.SufficientFuel(); sufficient < draft.FuelLimit {
+			d.note("that is the limit of the test itself; to approve less, repeat the test with --fuel-limit %d",
+				sufficient)
+		}
 	}
 	if n := len(report.Recordings); n > 0 {
 		d.note("found every recording of the report (%d in all), with the right digest", n)
@@ -107,9 +114,8 @@ func (a *Approval) trialOn(report *labtest.Report, found labtest.Found) (Trial, 
 // repeatTest returns an error unless the same test gives the same report. fuelLimit is the approval's.
 func repeatTest(ctx context.Context, a *Approval, report *labtest.Report, module []byte, found labtest.Found,
 	fuelLimit uint64) error {
-	if report.ExceedsFuel(max(fuelLimit, maxOfferedFuel)) {
-		return wrong("fuel-limit", "the type test cannot be rerun, because its fuel limit of %d exceeds the "+
-			"approval's of %d: approve that limit, or repeat the test with the lower one", report.FuelLimit, fuelLimit)
+	if report.ExceedsFuel(fuelLimit) {
+		return wrong("fuel-limit", tooMuchFuelForRerun, report.FuelLimit, fuelLimit)
 	}
 	verdict, detail := report.Rerun(ctx, module, found, a.ReadRecording)
 	if err := ctx.Err(); err != nil {

@@ -47,9 +47,7 @@ func CheckTestReport(report []byte, terms *approval.Approval) ReportCheck {
 	}
 
 	if found.Report.ExceedsFuel(terms.FuelLimit) {
-		c.Objections = append(c.Objections, fmt.Sprintf("the type test cannot be rerun, because its fuel limit of %d "+
-			"exceeds the approval's of %d: approve that limit, or repeat the test with the lower one",
-			found.Report.FuelLimit, terms.FuelLimit))
+		c.Objections = append(c.Objections, fmt.Sprintf(tooMuchFuelForRerun, found.Report.FuelLimit, terms.FuelLimit))
 	}
 	c.listRecordings(found.Report.Recordings)
 	return c

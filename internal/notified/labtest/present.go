@@ -187,14 +187,14 @@ func (r *Report) ProposedFuelLimit() uint64 {
 	if r.Verdict != Passed && r.Verdict != AccuracyNotTested {
 		return 0
 	}
-	if r.ExceedsFuel(r.sufficientFuel()) {
+	if r.ExceedsFuel(r.SufficientFuel()) {
 		return r.FuelLimit
 	}
-	return r.sufficientFuel()
+	return r.SufficientFuel()
 }
 
-// sufficientFuel returns the highest use with a margin. At least one run must have completed.
-func (r *Report) sufficientFuel() uint64 {
+// SufficientFuel returns the highest use with a margin. At least one run must have completed.
+func (r *Report) SufficientFuel() uint64 {
 	return fit.FuelLimit([]fit.Result{{Fuel: costliest(r.runs()).Fuel}})
 }
 
@@ -216,9 +216,9 @@ func (r *Result) FuelNote() string {
 		notes = append(notes, fmt.Sprintf("No input longer than %s gave a value, so the proposed fuel limit may be "+
 			"too low for a longer recording.", long.Length()))
 	}
-	if limit != r.sufficientFuel() {
+	if limit != r.SufficientFuel() {
 		notes = append(notes, fmt.Sprintf("A rerun needs an approval with the fuel limit of this test. To approve "+
-			"less, repeat the test with --fuel-limit %d.", r.sufficientFuel()))
+			"less, repeat the test with --fuel-limit %d.", r.SufficientFuel()))
 	}
 	return strings.Join(notes, " ")
 }

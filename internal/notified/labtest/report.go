@@ -156,8 +156,12 @@ func (r *Report) JSON() ([]byte, error) {
 
 var errOtherDocument = errors.New("not the report of a type test on recordings")
 
-// Parse decodes a report, without judging it. It returns errOtherDocument if the text does not claim to be one.
-func Parse(text []byte) (*Report, error) {
+// Parse decodes a report, without judging it. It returns errOtherDocument if the file does not claim to be one.
+func Parse(file []byte) (*Report, error) {
+	text, err := userfile.Text(file)
+	if err != nil {
+		return nil, errOtherDocument
+	}
 	var head struct {
 		Format string `json:"format"`
 	}
