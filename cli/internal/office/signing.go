@@ -75,7 +75,7 @@ func (v *review) form(r *request) *form {
 	if len(v.Questions) > 0 {
 		f.fields = append(f.fields, tick("intended"))
 	}
-	if len(v.batch) == 1 && isApproval(v.batch[0]) && v.unsaved == nil {
+	if len(v.batch) == 1 && v.batch[0].PayloadType == record.TypeApproval && v.unsaved == nil {
 		f.fields = append(f.fields, upload("module-file"))
 	}
 	f.fields = append(f.fields, choice("key", func(*request) (options []option, _ error) {
