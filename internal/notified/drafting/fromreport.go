@@ -53,6 +53,10 @@ func (d *Desk) takeFromReport(ctx context.Context, a *Approval, report *labtest.
 	if err := a.takeSchema(report, draft); err != nil {
 		return Trial{}, err
 	}
+	if found := report.Classify(draft); found.Class != labtest.Passed && found.Class != labtest.AccuracyNotTested {
+		return Trial{}, mismatch("the type test confirms no schema and proposes no fuel limit (%s): correct the "+
+			"cause, and repeat the test", found.Detail)
+	}
 	if a.FuelLimit == nil {
 		if err := takeFuelLimit(report, draft); err != nil {
 			return Trial{}, err
@@ -165,16 +169,8 @@ func (a *Approval) takeSchema(report *labtest.Report, draft *approval.Approval) 
 
 // takeFuelLimit gives draft the fuel limit that the type test proposed.
 func takeFuelLimit(report *labtest.Report, draft *approval.Approval) error {
-	found := report.Classify(draft)
-	var limit uint64
-	if found.Report != nil {
-		limit = report.ProposedFuelLimit()
-	}
-	switch {
-	case limit == 0:
-		return mismatch("the type test proposes no fuel limit (%s): correct the cause, and repeat the test",
-			found.Detail)
-	case limit > maxOfferedFuel:
+	limit := report.ProposedFuelLimit()
+	if limit > maxOfferedFuel {
 		return wrong("fuel-limit", "the type test proposes a fuel limit of %d, but at most %d is taken from a "+
 			"report: if the module needs that much, give it with --fuel-limit", limit, maxOfferedFuel)
 	}
