@@ -16,7 +16,7 @@ jobs:
     timeout-minutes: 90
     container:
       # The gate installs Debian 12's packages, whose clang reproduces the committed modules.
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # Tests kill processes, so an init process must reap the orphans. Chromium and PostgreSQL need shared memory.
       options: --init --shm-size 2g
     steps:
@@ -40,7 +40,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: '1.26'
+          go-version: '1.27'
       - name: Run the quick tests
         run: env -u GOTOOLCHAIN make test # setup-go's setting would override the pinned Go
 
@@ -54,7 +54,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: '1.26'
+          go-version: '1.27'
       - name: Build lacre and the meter SDK
         run: go build ./cli/cmd/lacre ./meter/... ./examples/meter-go
       - name: Test the operations that differ on Windows

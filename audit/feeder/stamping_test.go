@@ -3,6 +3,7 @@ package feeder
 import (
 	"bytes"
 	"context"
+	"crypto/mldsa"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
@@ -17,7 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"filippo.io/mldsa"
 	"google.golang.org/grpc"
 
 	"github.com/lacre-metrology/lacre/audit/feeder/internal/backoff"

@@ -2,7 +2,7 @@
 
 package witness
 
-import "filippo.io/mldsa"
+import "crypto/mldsa"
 
 func verifyMLDSA(public, message, signature []byte) error {
 	key, err := mldsa.NewPublicKey(mldsa.MLDSA44(), public)

@@ -1,7 +1,7 @@
 // A program outside this repository needs no replace line: go get github.com/lacre-metrology/lacre/core/receipt
 module github.com/lacre-metrology/lacre/examples/verify-go
 
-go 1.26.0
+go 1.27.0
 
 require github.com/lacre-metrology/lacre v0.0.0
 

@@ -3,11 +3,11 @@
 // the pages as a visitor would. Run them with `make browser`.
 module github.com/lacre-metrology/lacre/interop/browser
 
-go 1.26.0
+go 1.27.0
 
 require (
-	github.com/chromedp/cdproto v0.162.1
-	github.com/chromedp/chromedp v0.24.8
+	github.com/chromedp/cdproto v0.162.8
+	github.com/chromedp/chromedp v0.25.0
 	github.com/lacre-metrology/lacre v0.0.0
 	github.com/makiuchi-d/gozxing v0.1.1
 )

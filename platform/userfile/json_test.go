@@ -20,19 +20,20 @@ func TestJSONNamesTheLine(t *testing.T) {
 	for text, want := range map[string]string{
 		"": "empty", "{\"values\": [": "something is missing",
 		"{\"values\": [\n  {\"name\": \"mass\",}\n]}": "line 2 is not JSON",
-		"{\"values\": [\n\n  {\"scale\": \"-3\"}]}":   "line 3: values.scale: found string, want a whole number",
-		"{\"values\": [{\n\"scale\": 0.5}]}":          "line 2: values.scale: found number 0.5, want a whole number",
-		"{\"values\": [{\"name\": 3}]}":               "line 1: values.name: found number, want a text in quotation marks",
-		"{\"values\": {}}":                            "line 1: values: found object, want a list",
-		"{\"values\": [{\"unti\": \"kg\"}]}":          `unknown field "unti"`,
-		`{"values": [{"scale": 1, "scale": 2}]}`:      `line 1: "scale" is given twice`,
-		"{\"values\": [{}],\n\"Values\": []}":         `line 2: "Values" is given twice`,
-		"{} {}":                                       "more data",
-		"{}}":                                         "more data",
-		"```json\n{}\n```":                            "line 1 is not JSON",
+		"{\"values\": [\n\n  {\"scale\": \"-3\"}]}":   "line 3: values.0.scale: found string, want a whole number",
+		"{\"values\": [{\n\"scale\": 0.5}]}":          "line 2: values.0.scale: found number 0.5, want a whole number",
+		"{\"values\": [{\"name\": 3}]}": "line 1: values.0.name: found number, want a text " +
+			"in quotation marks",
+		"{\"values\": {}}":                       "line 1: values: found object, want a list",
+		"{\"values\": [{\"unti\": \"kg\"}]}":     `unknown field "unti"`,
+		`{"values": [{"scale": 1, "scale": 2}]}`: `line 1: "scale" is given twice`,
+		"{\"values\": [{}],\n\"Values\": []}":    `line 2: "Values" is given twice`,
+		"{} {}":                                  "more data",
+		"{}}":                                    "more data",
+		"```json\n{}\n```":                       "line 1 is not JSON",
 	} {
 		err := JSON([]byte(text), new(file))
-		if err == nil || !strings.Contains(strings.Replace(err.Error(), ".0.", ".", 1), want) { // Go 1.26 names no index
+		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q gives %v, want %q", text, err, want)
 		}
 	}

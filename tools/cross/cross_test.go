@@ -9,7 +9,7 @@ import (
 func TestFindsErrorsOfOneSystemInADependency(t *testing.T) {
 	t.Chdir(t.TempDir())
 	err := os.CopyFS(".", fstest.MapFS{
-		"go.mod":            {Data: []byte("module example\ngo 1.26")},
+		"go.mod":            {Data: []byte("module example\ngo 1.27")},
 		"root.go":           {Data: []byte(`package root; import _ "example/dep"`)},
 		"dep/dep.go":        {Data: []byte("package dep; func f() int { lock(); return 4 << 30 }")},
 		"dep/lock_linux.go": {Data: []byte("package dep; func lock() {}")},

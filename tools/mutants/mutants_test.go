@@ -12,7 +12,7 @@ import (
 func TestCampaignOnASmallModule(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for name, content := range map[string]string{
-		"go.mod": "module example\n\ngo 1.26\n",
+		"go.mod": "module example\n\ngo 1.27\n",
 		"limit.go": `package example
 
 func Fined(speed int, err error) bool {

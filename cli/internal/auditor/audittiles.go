@@ -90,7 +90,7 @@ func (r *auditRun) tileReader() (tiles.Reader, error) {
 	// verification is safe: every record is checked against the certified tree, and a server that impersonates a replica
 	// cannot reuse the reader's client certificate.
 	transport.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12}
-	transport.TLSClientConfig.InsecureSkipVerify = true
+	transport.TLSClientConfig.InsecureSkipVerify = true //nolint:gosec // the certified tree authenticates the records.
 	if as != nil {
 		transport.TLSClientConfig.GetClientCertificate = as.ClientTLS(nil).GetClientCertificate
 	}

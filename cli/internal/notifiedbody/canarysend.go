@@ -112,7 +112,7 @@ func usualEvidence(ctx context.Context, t *base.Target, id string,
 		}
 		return err
 	})
-	//nolint:gosec // the order only keeps the signals from repeating the sizes of earlier measurements in sequence.
+	// The order only keeps the signals from repeating the sizes of earlier measurements in sequence.
 	rand.Shuffle(len(lists), func(i, j int) { lists[i], lists[j] = lists[j], lists[i] })
 	return lists, err
 }

@@ -25,7 +25,7 @@ import (
 const (
 	toolchain = "go1.27.3" // the output bytes depend on it
 	committed = "services/public/page"
-	// The original encoding/json, which Go 1.26 builds use too, is much smaller than the one on top of json/v2.
+	// The original encoding/json is much smaller than the one on top of json/v2.
 	experiment = "nojsonv2"
 	program    = "verifier.wasm.gz"
 	charging   = "charging.wasm.gz"
