@@ -117,20 +117,10 @@ func (c *campaign) fuzz(ctx context.Context, t target, binary string) {
 	err = command.Run()
 	r := parse(out.String())
 	r.elapsed = time.Since(began)
-	if err != nil && !onlyTimeUp(out.String()) {
+	if err != nil {
 		r.err = fmt.Errorf("%w\n%s", err, out.String())
 	}
 	c.note(t, r)
-}
-
-var timeUp = regexp.MustCompile(`(?s)^--- FAIL: \w+ \([\d.]+s\)\n\s+context deadline exceeded\nFAIL\n(exit status 1\n)?$`)
-
-// onlyTimeUp reports whether a target failed only because its time was up. Until Go 1.27 the engine sometimes treats
-// the end of -fuzztime as a failure (golang/go#75804) and prints only that error. A real failure, including a hang,
-// has different output that names the input.
-func onlyTimeUp(out string) bool {
-	_, failure, failed := strings.Cut(out, "--- FAIL:")
-	return failed && timeUp.MatchString("--- FAIL:"+failure)
 }
 
 func (c *campaign) note(t target, r result) {

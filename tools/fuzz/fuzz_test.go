@@ -30,7 +30,7 @@ func workspace(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("GOWORK", "off")
 	t.Setenv("GOFLAGS", "-buildvcs=false")
-	write(t, "go.mod", "module example\n\ngo 1.26.0\n")
+	write(t, "go.mod", "module example\n\ngo 1.27.0\n")
 	write(t, "good/good_test.go", "package good\n\nimport \"testing\"\n\nfunc FuzzGood(f *testing.F) {\n\tf.Add([]byte(\"a\"))\n\tf.Fuzz(func(*testing.T, []byte) {})\n}\n")
 	write(t, "bad/bad_test.go", "package bad\n\nimport \"testing\"\n\nfunc FuzzBad(f *testing.F) {\n\tf.Add([]byte(\"a\"))\n\tf.Fuzz(func(t *testing.T, b []byte) { t.Fatal(\"found it\") })\n}\n\nfunc Fuzzy() {}\n")
 	write(t, "broken/broken_test.go",
@@ -71,26 +71,6 @@ func TestProgressIsRead(t *testing.T) {
 	}
 	if r := parse("FAIL"); r != (result{}) {
 		t.Errorf("nothing is read as %+v", r)
-	}
-}
-
-// The engine's own error at the end of a run is no finding; the same words from an
-// input, or beside one, are.
-func TestTheEndOfARunIsNoFinding(t *testing.T) {
-	const running = "fuzz: elapsed: 3s, execs: 10 (3/sec), new interesting: 1 (total: 4)\n"
-	const end = "--- FAIL: FuzzGood (3.02s)\n    context deadline exceeded\nFAIL\n"
-	for out, want := range map[string]bool{
-		running + end:                     true,
-		running + end + "exit status 1\n": true,
-		running:                           false,
-		"":                                false,
-		running + "--- FAIL: FuzzGood (3.02s)\n    fuzzing process hung or terminated unexpectedly: context deadline exceeded\nFAIL\n":                                                                 false,
-		running + "--- FAIL: FuzzGood (3.02s)\n    --- FAIL: FuzzGood (0.00s)\n        good_test.go:3: context deadline exceeded\n    \n    Failing input written to testdata/fuzz/FuzzGood/1\nFAIL\n": false,
-		running + end + "panic: late\n": false,
-	} {
-		if got := onlyTimeUp(out); got != want {
-			t.Errorf("%q: only time is up: %v", out, got)
-		}
 	}
 }
 
