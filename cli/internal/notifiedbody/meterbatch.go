@@ -118,11 +118,11 @@ func runMeterBatch(ctx context.Context, a *base.App, m *meterBatch, change, tabl
 	}
 	meanings := make(map[string]string)
 	for _, given := range m.columns {
-		at := strings.LastIndex(given, "=")
-		if at < 0 {
+		heading, meaning, found := strings.CutLast(given, "=")
+		if !found {
 			return base.Usage("--column is %q; want HEADING=COLUMN, such as \"Expiry=until\"", given)
 		}
-		meanings[strings.ToLower(strings.TrimSpace(given[:at]))] = strings.TrimSpace(given[at+1:])
+		meanings[strings.ToLower(strings.TrimSpace(heading))] = strings.TrimSpace(meaning)
 	}
 	rows, remark, err := batch.ReadTable(table, m.sheet)
 	if err != nil {

@@ -283,8 +283,8 @@ func move(files Files, from, to string) error {
 }
 
 func dirOf(name string) string {
-	if i := strings.LastIndexByte(name, '/'); i >= 0 {
-		return name[:i]
+	if dir, _, found := strings.CutLast(name, "/"); found {
+		return dir
 	}
 	return "."
 }
