@@ -185,7 +185,8 @@ func New(c Config, log *slog.Logger) (_ *Service, err error) {
 	s.events = follower.NewReporter(n.Follower, signing, n.Log)
 	s.gateway = gateway.New(n.Follower.NetworkID(), c.NodeID, n.Follower, s.events, endorsers, n.Log)
 	s.gateway.Traces, s.gateway.Took = n.Traces, observe(n.Metrics)
-	s.gateway.Interval, s.gateway.StuckAfter = pace.Interval(c.BlockInterval), c.StuckAfter
+	s.gateway.StuckAfter = c.StuckAfter
+	s.gateway.SetInterval(pace.Interval(c.BlockInterval))
 	s.gateway.SetAddresses(c.addresses())
 	ingestv1.RegisterIngestServiceServer(n, api.New(s.gateway))
 	if c.Evidence.Store != "" {

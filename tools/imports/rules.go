@@ -31,6 +31,10 @@ var mustNotReach = []struct{ from, to []string }{
 		[]string{"net/http", "os/exec", "google.golang.org/grpc", "github.com/hashicorp/raft",
 			"github.com/hashicorp/raft-wal", "go.etcd.io/bbolt", "github.com/tetratelabs/wazero"},
 	},
+	{ // the gateway's scheduler only decides; package gateway makes the calls
+		[]string{"services/ingest/internal/schedule"},
+		[]string{"net/http", "google.golang.org/grpc"},
+	},
 	{ // code that reads a ledger through its API links no replica
 		[]string{"services/public", "services/mirror"},
 		[]string{prefix + "services/ledger"},

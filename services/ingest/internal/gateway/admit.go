@@ -1,11 +1,10 @@
 package gateway
 
-// This file admits a sample. Submit makes the cheap checks and queues the sample with its algorithm's batcher
-// (batch.go), unless it is a copy of another sample (copies.go). The path continues in submit.go.
+// This file admits a sample: Submit makes the cheap checks and passes the sample to the scheduler. The path continues
+// in package schedule, and then in submit.go.
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -15,12 +14,11 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/sample"
-	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
-	"github.com/lacre-metrology/lacre/platform/rpcserver"
+	"github.com/lacre-metrology/lacre/services/ingest/internal/schedule"
 )
 
 // Submit accepts a sample and returns its digest. It calls onAnswer exactly once with the answer, possibly before
@@ -38,13 +36,14 @@ func (g *Gateway) Submit(source Source, request *ingestv1.SubmitRequest,
 		return id, err
 	}
 	s := &Sample{
-		Parsed: parsed, Signature: request.GetSignature(), Raw: request.GetRawVector(),
-		key:       sampleKey{header: id, signature: [signature.Size]byte(request.GetSignature())},
-		submitter: source.submitter(parsed.MeterID),
-		size:      len(request.GetHeader()) + len(request.GetRawVector()) + overhead,
+		Parsed:    parsed,
+		Signature: request.GetSignature(),
+		Raw:       request.GetRawVector(),
+		Submitter: source.submitter(parsed.MeterID),
+		Size:      len(request.GetHeader()) + len(request.GetRawVector()) + schedule.Overhead,
 	}
 	now := time.Now()
-	snapshot, algorithm, err := g.admit(source, s, now)
+	snapshot, err := g.admit(source, s, now)
 	if err != nil {
 		if !source.Relays { // a relay may name a meter that is not registered
 			g.deliveries.answered(source.ID, parsed.Counter, false, now)
@@ -58,23 +57,12 @@ func (g *Gateway) Submit(source Source, request *ingestv1.SubmitRequest,
 	}
 	g.deliveries.submitted(meter, now)
 	s.onAnswer = func(a Answer) {
-		now := time.Now()
-		g.deliveries.answered(meter, parsed.Counter, a.Err == nil, now)
-		if a.Err == nil {
-			g.counts.certified.Add(1)
-		}
-		// These steps run first, because the meter may send again at once.
-		if s.batcher != nil {
-			s.batcher.answering(parsed.MeterID)
-		}
-		g.answerCopies(s, a, now)
+		g.deliveries.answered(meter, parsed.Counter, a.Err == nil, time.Now())
 		onAnswer(a)
 	}
 
-	if err = g.deferFuture(snapshot, s, now); err != nil {
-		g.budget.free(s.size)
-	} else {
-		err = g.enter(s, algorithm, request.GetTraceparent())
+	if err = g.deferFuture(snapshot, s, now); err == nil {
+		err = g.enter(s, request.GetTraceparent())
 	}
 	if err != nil {
 		g.deliveries.answered(meter, parsed.Counter, false, now)
@@ -83,45 +71,50 @@ func (g *Gateway) Submit(source Source, request *ingestv1.SubmitRequest,
 }
 
 // admit makes the cheap checks: form, size, network, meter, the source's rate, and the raw vector's digest. On
-// success, the sample's memory is reserved.
-func (g *Gateway) admit(source Source, s *Sample, now time.Time) (*follower.Snapshot, digest.Digest, error) {
+// success, it sets the algorithm that the meter's parameters name for the sample.
+func (g *Gateway) admit(source Source, s *Sample, now time.Time) (*follower.Snapshot, error) {
 	h := &s.Parsed.Header
 	if h.NetworkID != g.networkID {
-		return nil, digest.Zero,
-			reason.New(reason.WrongNetwork, "sample is for network %s, this is %s", h.NetworkID.Short(),
-				g.networkID.Short())
+		return nil, reason.New(reason.WrongNetwork, "sample is for network %s, this is %s", h.NetworkID.Short(),
+			g.networkID.Short())
 	}
 	if len(s.Raw) > record.MaxRawVectorBytes {
-		return nil, digest.Zero,
-			reason.New(reason.TooLarge, "raw vector has %d bytes, the limit is %d", len(s.Raw),
-				record.MaxRawVectorBytes)
+		return nil, reason.New(reason.TooLarge, "raw vector has %d bytes, the limit is %d", len(s.Raw),
+			record.MaxRawVectorBytes)
 	}
 
 	snapshot, err := g.ledger.Snapshot()
 	if err != nil {
-		return nil, digest.Zero, withoutDelay(err)
+		return nil, withoutDelay(err)
 	}
 	meter, err := state.GetEnrolled(snapshot, h.MeterID)
 	if err != nil {
-		return nil, digest.Zero, withoutDelay(err)
+		return nil, withoutDelay(err)
 	}
 	if meter == nil {
-		return nil, digest.Zero, reason.New(reason.UnknownMeter, "meter %q is not registered", h.MeterID)
+		return nil, reason.New(reason.UnknownMeter, "meter %q is not registered", h.MeterID)
 	}
 
 	if err := g.limits.take(source, h.MeterID); err != nil {
-		g.restraints.note(s.submitter, tooFast, now)
-		return nil, digest.Zero, err
+		g.scheduler.Restraints.Note(s.Submitter, "it exceeds its rate limit", now)
+		return nil, err
 	}
-	if err := g.budget.take(s.size, now); err != nil {
-		return nil, digest.Zero, err // before hashing the vector, to keep refusals cheap
-	}
-	algorithm, err := algorithmOf(snapshot, meter, s)
+	g.mu.Lock()
+	err = g.scheduler.CheckRoom(s.Size) // before hashing the vector, to keep refusals cheap
+	g.mu.Unlock()
 	if err != nil {
-		g.budget.free(s.size)
-		return nil, digest.Zero, withoutDelay(err)
+		return nil, withReason(err)
 	}
-	return snapshot, algorithm, nil
+	if got := sample.DigestRaw(s.Raw); got != h.RawDigest {
+		return nil, reason.New(reason.DigestMismatch, "raw vector has digest %s, the header names %s", got.Short(),
+			h.RawDigest.Short())
+	}
+	parameters, err := state.GetParameters(snapshot, meter, h.CapturedAtUnixNano)
+	if err != nil {
+		return nil, withoutDelay(err)
+	}
+	s.Algorithm = parameters.Algorithm
+	return snapshot, nil
 }
 
 // withoutDelay removes the retry delay that another service put into an error. That delay is a guess for a caller that
@@ -133,115 +126,22 @@ func withoutDelay(err error) error {
 	return rpcerror.With(err, rpcerror.RetryAfter(0))
 }
 
-// algorithmOf checks the digest of a sample's raw vector, and returns the algorithm that the meter's parameters
-// name for the sample.
-func algorithmOf(snapshot *follower.Snapshot, meter *state.Enrolled, s *Sample) (digest.Digest, error) {
-	h := &s.Parsed.Header
-	if got := sample.DigestRaw(s.Raw); got != h.RawDigest {
-		return digest.Zero,
-			reason.New(reason.DigestMismatch, "raw vector has digest %s, the header names %s", got.Short(),
-				h.RawDigest.Short())
-	}
-	parameters, err := state.GetParameters(snapshot, meter, h.CapturedAtUnixNano)
-	if err != nil {
-		return digest.Zero, err
-	}
-	return parameters.Algorithm, nil
-}
-
-// enter queues an admitted sample, or lets it share the answer of another copy. After an error, the sample's memory is
-// free.
-func (g *Gateway) enter(s *Sample, algorithm digest.Digest, traceparent string) error {
-	g.mu.Lock()
-	now := time.Now()
-	s.accepted = now
-	known, remembered := g.open.outcomes.Get(s.key)
-	settled := remembered && now.Before(known.until)
-	var err error
-	switch original := g.original(s, now); {
-	case settled:
-		err = g.accept(s)
-	case original != nil:
-		err = g.join(s, original)
-	default:
-		if s.batcher, err = g.begin(s, algorithm); err == nil {
-			g.open.originals[s.key] = s
-		}
-	}
-	if err == nil {
-		g.trace(s, traceparent) // under the lock, because a copy can be answered as soon as that is released
-	}
-	g.mu.Unlock()
-
-	switch {
-	case err != nil:
-		return err
-	case settled:
-		s.answer(known.answer(now))
-	case s.batcher != nil:
-		s.long = remembered && known.receipt == nil
-		s.suspect = remembered
-		s.alone = remembered
-		s.overruns = known.overruns
-		s.batcher.add(s)
-	}
-	return nil
-}
-
-// begin accepts the sample for its algorithm's batcher, unless the gateway is stopping or a queue is too long. The
-// caller holds mu.
-func (g *Gateway) begin(s *Sample, algorithm digest.Digest) (*batcher, error) {
-	now := time.Now()
-	b := g.batchers[algorithm]
-	if b == nil {
-		b = newBatcher(algorithm, g.Interval, g.process)
-		b.lanes.start(g.processApart)
-		g.batchers[algorithm] = b // the ledger's registrations bound the number of algorithms
-	}
-
-	free := g.budget.size() - int(g.budget.held())
-	queue, blamed := b.overShare(s.submitter, now)
-	if held := g.open.heldBy[s.submitter]; held > free {
-		queue = fmt.Sprintf("samples from %s use %d bytes, and only %d are left for the others", s.submitter, held,
-			free)
-		blamed = b.work.steady(now)
-	}
-	if queue != "" {
-		if blamed {
-			g.restraints.note(s.submitter, overShare, now)
-		}
-		// This refusal gets no retry time, so that a flood does not postpone the retry times of other submitters.
-		g.budget.free(s.size)
-		return nil, rpcserver.Overloaded(queue, 0)
-	}
-	if queue := b.full(now, free); queue != "" {
-		return nil, g.budget.refuse(queue, s.size, now)
-	}
-	return b, g.accept(s)
-}
-
-// accept counts a sample that must now be answered, unless the gateway is stopping. The caller holds mu.
-func (g *Gateway) accept(s *Sample) error {
+// enter passes an admitted sample to the scheduler, unless the gateway is stopping.
+func (g *Gateway) enter(s *Sample, traceparent string) (err error) {
 	if !g.drain.take() {
-		g.budget.free(s.size)
 		return stopping()
 	}
-	s.number = g.counts.taken.Add(1)
-	g.open.heldBy[s.submitter] += s.size
-	s.settle = func() {
-		g.counts.answered.Add(1)
-		took := time.Since(s.accepted)
-		if g.Took != nil {
-			g.Took(took)
+	s.Payload = s
+	g.drive(func() {
+		if err = g.scheduler.Add(&s.Sample); err != nil {
+			g.drain.answered()
+			return
 		}
-		if s.batcher == nil || s.apart {
-			g.budget.free(s.size) // its latency says nothing about the shared queue
-		} else {
-			g.budget.release(s.size, took)
-		}
-		g.drain.answered()
-	}
-	return nil
+		// These steps need the lock, because the sample can be answered as soon as that is released.
+		g.counts.taken.Add(1)
+		g.trace(s, traceparent)
+	})
+	return withReason(err)
 }
 
 // trace starts the span of an accepted sample, as a child of the meter's span if the meter sent one.

@@ -17,6 +17,7 @@ import (
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
+	"github.com/lacre-metrology/lacre/services/ingest/internal/schedule"
 )
 
 // ballot collects a panel's answers for a batch.
@@ -25,7 +26,7 @@ type ballot struct {
 	batch        []*Sample
 	endorsements []*endorsement
 	failures     []error // errors of the members that gave no answer
-	timing       timing
+	timing       schedule.Poll
 }
 
 // endorsement is one member's verified answer for a batch: its claims are about these samples, and its signature

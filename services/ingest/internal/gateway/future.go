@@ -36,7 +36,7 @@ func (g *Gateway) deferFuture(snapshot *follower.Snapshot, s *Sample, now time.T
 	if early <= bound || early-bound <= futureMargin {
 		return nil
 	}
-	g.restraints.note(s.submitter, datedAhead, now)
+	g.scheduler.Restraints.Note(s.Submitter, "its samples are dated in the future", now)
 	err := reason.New(reason.FutureDated, "captured at %s, but the network's time is %s and a capture may be at most "+
 		"%s ahead", captured.UTC().Format(time.RFC3339), cosigned.UTC().Format(time.RFC3339), bound)
 	delay := early - bound

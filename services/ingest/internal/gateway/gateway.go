@@ -1,5 +1,5 @@
-// Package gateway carries samples from meters to the ledger: it batches them, collects endorsements for them, compares
-// the endorsers' claims, and submits measurements.
+// Package gateway carries samples from meters to the ledger: it collects endorsements for the batches that package
+// schedule forms, compares the endorsers' claims, and submits measurements.
 //
 // Source: architecture, "The life of a measurement", rules N2 and S3;
 // the paper, section VI-C.
@@ -14,12 +14,13 @@
 //     policy requires. One failing or lying endorser or replica never causes a permanent refusal (platform/refusal).
 //   - Memory is bounded by the bytes of the samples held. A sample that does not fit is refused with OVERLOADED.
 //   - A refusal has a retry delay only if the gateway knows the delay. Otherwise the meter backs off.
-//   - Limits, shares and blame belong to the submitter, and never to the meter that a sample names.
+//   - Rate limits belong to the submitter, and never to the meter that a sample names.
 package gateway
 
 import (
 	"context"
 	"log/slog"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,6 +32,12 @@ import (
 	"github.com/lacre-metrology/lacre/internal/system/memlimit"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/tracing"
+	"github.com/lacre-metrology/lacre/services/ingest/internal/schedule"
+)
+
+const (
+	maxHeldBytes = 64 << 20 // memory limit for samples that are waiting or in flight
+	minHeldBytes = 4 << 20  // the least that a process with little memory reduces that limit to
 )
 
 // Ledger is the certified ledger, as the gateway sees it.
@@ -62,9 +69,7 @@ type Gateway struct {
 	contacts   atomic.Pointer[[]*contact] // replaced as a whole, never modified
 	hedgeDelay time.Duration              // tests override it
 	log        *slog.Logger
-	budget     memoryBudget
 	limits     *limits
-	restraints *restraints
 	liveness   liveness
 	network    network
 	changes    changes
@@ -75,22 +80,21 @@ type Gateway struct {
 	diskTime   atomic.Int64             // see SetDiskTime
 	Traces     *tracing.Traces          // set before Run; nil if tracing is off
 	Took       func(took time.Duration) // set before Run; called with each answer's latency; may be nil
-	// set before Run; minimum time between a busy gateway's small batches; 0 disables pacing
-	Interval   time.Duration
-	StuckAfter time.Duration // set before Run: see deliveries; 0 means a minute
+	StuckAfter time.Duration            // set before Run: see deliveries; 0 means a minute
 
-	mu       sync.Mutex // guards the rest
-	batchers map[digest.Digest]*batcher
-	open     openSamples
+	mu        sync.Mutex                  // guards the rest
+	scheduler *schedule.Scheduler         // see drive; its Restraints need no lock
+	workloads map[digest.Digest]*workload // by algorithm
+	timer     *time.Timer                 // calls drive when a batch is due
 }
 
 // New returns a gateway. There must be at most MaxEndorsers endorsers.
 func New(networkID digest.Digest, nodeID string, ledger Ledger, events Events, endorsers []Endorser,
 	log *slog.Logger) *Gateway {
 	g := &Gateway{networkID: networkID, nodeID: nodeID, ledger: ledger, events: events, hedgeDelay: hedgeDelay,
-		log: log, drain: newDrainState(), limits: newLimits(), batchers: make(map[digest.Digest]*batcher),
-		restraints: newRestraints(log), open: newOpenSamples()}
-	g.budget.limit = max(memlimit.Cache(maxHeldBytes), minHeldBytes)
+		log: log, drain: newDrainState(), limits: newLimits(), workloads: make(map[digest.Digest]*workload)}
+	g.scheduler = schedule.New(max(memlimit.Cache(maxHeldBytes), minHeldBytes), time.Now, log)
+	g.timer = time.AfterFunc(math.MaxInt64, func() { g.drive(func() {}) })
 	g.SetEndorsers(endorsers)
 	return g
 }
@@ -104,6 +108,9 @@ func (g *Gateway) SetEndorsers(endorsers []Endorser) {
 	}
 	g.contacts.Store(&contacts)
 }
+
+// SetInterval sets the least time between a busy gateway's small batches; 0 disables pacing. Call it before Submit.
+func (g *Gateway) SetInterval(interval time.Duration) { g.scheduler.Interval = interval }
 
 // Taking returns a context that ends when the gateway stops accepting samples. Samples accepted earlier are still
 // answered.

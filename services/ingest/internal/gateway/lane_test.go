@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
 	"github.com/lacre-metrology/lacre/internal/testing/testtier"
+	"github.com/lacre-metrology/lacre/services/ingest/internal/schedule"
 )
 
 // The tests in this file check that lanes cost little where no meter is at fault.
@@ -143,7 +144,8 @@ func TestLanesLeaveCallsAndMemoryForOtherModules(t *testing.T) {
 	const callsPerConnection = 32 // the default of an endorser
 	simulate(t, 2, 1, cheap, func(t *testing.T, s *simulation) {
 		defer s.stop()
-		s.gateway.budget.limit = 600 * overhead
+		const memory = 600 * schedule.Overhead
+		s.gateway.scheduler.MemoryLimit = memory
 		s.workers = 64
 		for _, e := range s.endorsers {
 			e.core = make(chan struct{}, s.workers)
@@ -167,9 +169,8 @@ func TestLanesLeaveCallsAndMemoryForOtherModules(t *testing.T) {
 		if a := <-last; reason.Of(a.Err) != reason.Overloaded {
 			t.Errorf("the last sample: %v", a.Err)
 		}
-		budget := &s.gateway.budget
-		if free := budget.size() - int(budget.held()); free < budget.size()/(2*queueShare) {
-			t.Errorf("only %d of %d bytes are left for other modules", free, budget.size())
+		if free := memory - s.gateway.Stats().HeldBytes; free < memory/14 {
+			t.Errorf("only %d of %d bytes are left for other modules", free, memory)
 		}
 	})
 }

@@ -17,11 +17,18 @@ import (
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
 	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
+	"github.com/lacre-metrology/lacre/services/ingest/internal/schedule"
 )
 
 // The tests in this file put one troublesome meter, named "bad", into the simulation of scale_test.go.
 
 const cheap = 500 * time.Microsecond
+
+// These limits are promised in docs/operate/capacity.md.
+const (
+	timeLimit     = 5 * time.Minute
+	firstDeferral = 10 * time.Minute
+)
 
 type lockedBuffer struct {
 	mu   sync.Mutex
@@ -161,6 +168,7 @@ func TestAForgedCopySharesNothing(t *testing.T) {
 }
 
 func TestCopiesAreBounded(t *testing.T) {
+	const maxCopies = 32
 	simulate(t, 2, 1, 100*time.Millisecond, func(t *testing.T, s *simulation) {
 		request := s.capture(0)
 		for range 1 + maxCopies {
@@ -181,12 +189,7 @@ func TestACopyDoesNotWaitBehindAnotherSubmittersCostlySample(t *testing.T) {
 		s.submit("bad", s.capture(time.Hour))
 		s.traffic(t, 2, 40*time.Second)
 		s.submit("bad", s.capture(time.Hour))
-		stolen := s.capture(0)
-		s.submit("bad", stolen)
-		began := time.Now()
-		if a := <-s.submit("good", stolen); a.Err != nil || time.Since(began) > time.Second {
-			t.Errorf("after %s: %v", time.Since(began), a.Err)
-		}
+		s.checkStolenSample(t)
 	})
 }
 
@@ -386,7 +389,7 @@ func TestOneMeterAloneUsesAllCapacity(t *testing.T) {
 
 func TestOneMeterCannotTakeAllMemory(t *testing.T) {
 	simulate(t, 2, 1, 10*time.Millisecond, func(t *testing.T, s *simulation) {
-		s.gateway.budget.limit = 100 * overhead
+		s.gateway.scheduler.MemoryLimit = 100 * schedule.Overhead
 		var last <-chan Answer
 		for range 200 {
 			last = s.submit("bad", s.capture(0))

@@ -10,10 +10,12 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/policy"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/state"
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/services/ingest/internal/schedule"
 )
 
 // Endorser is one compute organisation's service.
@@ -93,7 +95,7 @@ type panel struct {
 func newPanel(view state.View, network, algorithm digest.Digest, terms policy.Policy, contacts []*contact,
 	work *workload) (*panel, error) {
 	p := &panel{network: network, algorithm: algorithm, policy: terms, work: work, known: make(map[members]bool),
-		timeout: endorseTimeout}
+		timeout: schedule.CallTimeout}
 	now := time.Now().UnixNano()
 	for _, c := range contacts {
 		node, err := state.ActiveNode(view, c.NodeID())
@@ -150,14 +152,14 @@ func (p *panel) book() (batchLimit int, ok bool) {
 		candidates = p.all()
 	}
 	if !p.satisfied(candidates) {
-		return maxBatch, true // waiting would not help, and poll reports the shortfall
+		return record.MaxClaims, true // waiting would not help, and poll reports the shortfall
 	}
 	chosen, ok := p.choose(candidates)
 	if !ok {
 		return 0, false
 	}
 	p.booked = chosen
-	batchLimit = maxBatch
+	batchLimit = record.MaxClaims
 	for i, m := range p.members {
 		if p.booked.has(i) {
 			p.work.book(m.contact)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/record"
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
 )
 
@@ -11,21 +12,10 @@ import (
 // they may have recovered from an outage in which the sample's calls were lost.
 const lateOvertaking = 5 * time.Second
 
-// timing describes how a poll ended.
-type timing struct {
-	took      time.Duration
-	decided   bool          // whether every sample was decided
-	overdue   bool          // whether the poll ran out of time instead
-	excess    time.Duration // the least of the answering members' excess; see workload.noteAnswer
-	fuel      float64       // the mean fuel of the samples, as the first answer claims it
-	overtaken bool          // whether the endorsers answered later calls while they computed this one
-	restart   bool          // whether the poll was given up early; see lateOvertaking
-}
-
 // watch distinguishes a costly sample from endorsers that hang, by whether they answer later calls.
 type watch struct {
 	mayRestart  bool
-	onOvertaken func()        // called repeatedly while the sample is overtaken beyond probeLimit
+	onOvertaken func()        // called repeatedly while the sample is overtaken
 	since       time.Duration // age of the poll when it was first overtaken; 0 before
 }
 
@@ -68,11 +58,12 @@ func (p *panel) poll(ctx context.Context, batch []*Sample, hedgeDelay time.Durat
 		replies: make(chan reply, len(p.members))}
 
 	overdue := q.run(ctx)
-	b.timing.took = time.Since(q.began)
-	b.timing.decided = b.decidable(0) == len(batch)
-	b.timing.overdue = overdue && parent.Err() == nil
+	b.timing.Took = time.Since(q.began)
+	b.timing.Decided = b.decidable(0) == len(batch)
+	b.timing.Overdue = overdue && parent.Err() == nil
+	b.timing.Workers = p.work.workers()
 	if len(b.endorsements) > 0 {
-		b.timing.fuel = b.endorsements[0].meanFuel()
+		b.timing.Fuel = b.endorsements[0].meanFuel()
 	}
 	return b
 }
@@ -108,7 +99,7 @@ func (q *polling) run(ctx context.Context) (overdue bool) {
 			if p.watch == nil {
 				q.hedge(ctx, q.outstanding, true)
 			} else if q.observe(ctx, p.watch) {
-				b.timing.restart = true
+				b.timing.Restart = true
 				return true
 			}
 		case <-impatient:
@@ -140,10 +131,8 @@ func (q *polling) observe(ctx context.Context, w *watch) (restart bool) {
 	case w.since > lateOvertaking && w.mayRestart:
 		return true
 	default:
-		q.ballot.timing.overtaken = true
-		if age > probeLimit { // until then, the endorsers may be fetching the meter's registration
-			w.onOvertaken()
-		}
+		q.ballot.timing.Overtaken = true
+		w.onOvertaken()
 	}
 	return false
 }
@@ -194,7 +183,7 @@ func (q *polling) call(ctx context.Context, member int) reply {
 	took := time.Since(began)
 
 	samples := len(q.request.GetSamples())
-	workers := int(min(response.GetWorkers(), maxBatch))
+	workers := int(min(response.GetWorkers(), record.MaxClaims))
 	// The elapsed time bounds the reported one. Otherwise a quick liar could get every batch, and keep it tiny.
 	computing := time.Duration(min(response.GetComputingNano(), uint64(took)))
 	switch {
@@ -222,8 +211,8 @@ func (q *polling) receive(ctx context.Context, r reply) {
 		r.err = b.take(r.member, r.response)
 	}
 	if r.err == nil {
-		if q.answered == 0 || r.excess < b.timing.excess {
-			b.timing.excess = r.excess
+		if q.answered == 0 || r.excess < b.timing.Excess {
+			b.timing.Excess = r.excess
 		}
 		q.answered = q.answered.with(r.member)
 		return

@@ -182,7 +182,7 @@ func simulate(t *testing.T, organisations, each int, perSample time.Duration, f 
 			endorsers = append(endorsers, e)
 		}
 		s.gateway = New(s.id, "gateway", s, nil, endorsers, slog.New(slog.NewTextHandler(&s.log, nil)))
-		s.gateway.Interval = pace.Default
+		s.gateway.SetInterval(pace.Default)
 		f(t, s)
 		<-time.After(time.Minute) // abandoned calls end
 		for _, c := range *s.gateway.contacts.Load() {
@@ -190,11 +190,6 @@ func simulate(t *testing.T, organisations, each int, perSample time.Duration, f 
 				t.Errorf("%s still has %d calls", c.NodeID(), calls)
 			}
 		}
-		s.gateway.mu.Lock()
-		if open := s.gateway.open; len(open.originals) != 0 || len(open.heldBy) != 0 {
-			t.Errorf("the idle gateway has %d samples, and memory for %v", len(open.originals), open.heldBy)
-		}
-		s.gateway.mu.Unlock()
 		if stats := s.gateway.Stats(); stats.Flying != 0 || stats.Queued != 0 || stats.HeldBytes != 0 {
 			t.Errorf("the idle gateway has %+v", stats)
 		}
@@ -264,7 +259,7 @@ func (s *simulation) deliver(t *testing.T, meter int) {
 		}
 		s.refusals[reason.Of(err)]++
 		s.mu.Unlock()
-		<-time.After(max(rpcerror.Delay(err), retryDelay))
+		<-time.After(max(rpcerror.Delay(err), 250*time.Millisecond))
 	}
 	t.Error("a sample has no receipt after an hour")
 }
@@ -451,7 +446,7 @@ func TestABatchHasASampleForEachWorker(t *testing.T) {
 }
 
 func TestDistanceCostsNoThroughput(t *testing.T) {
-	const perSecond = 4000
+	const perSecond, maxOverlapWait = 4000, 200 * time.Millisecond
 	simulate(t, 3, 1, 0, func(t *testing.T, s *simulation) {
 		s.roundTrip = 200 * time.Millisecond
 		s.offer(t, 4*perSecond, time.Second/perSecond)
@@ -472,32 +467,6 @@ func TestCallsThatAreSlowWithoutComputingKeepTheirBatchesLarge(t *testing.T) {
 		s.offer(t, samples, 0)
 		if batches := s.gateway.Stats().Batches; batches > samples/10 {
 			t.Errorf("%d batches for %d samples", batches, samples)
-		}
-	})
-}
-
-func TestABurstLeavesMemoryForOtherAlgorithms(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const size = 512 << 10
-		g := New(digest.Zero, "gateway", nil, nil, nil, slog.New(slog.DiscardHandler))
-		enter := func(algorithm digest.Digest) error {
-			err := g.budget.take(size, time.Now())
-			if err == nil {
-				_, err = g.begin(&Sample{size: size, submitter: strconv.Itoa(int(g.budget.held()))}, algorithm)
-			}
-			return err
-		}
-		heavy := newBatcher(digest.Zero, 0, func(*flight) {})
-		heavy.starting = true // its endorsers are busy
-		g.batchers[digest.Zero] = heavy
-		for enter(digest.Zero) == nil {
-			heavy.add(&Sample{size: size})
-		}
-		if heavy.bytes < maxHeldBytes/4*3 {
-			t.Errorf("one algorithm gets only %d bytes", heavy.bytes)
-		}
-		if err := enter(digest.Plain(nil)); err != nil {
-			t.Errorf("a sample of another algorithm: %v", err)
 		}
 	})
 }

@@ -1,6 +1,9 @@
 package gateway
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+	"time"
+)
 
 // counts holds totals since start-up.
 type counts struct {
@@ -17,37 +20,28 @@ type Stats struct {
 	Contradicted  uint64 // refusals by one replica that no other replica confirmed
 	Queued        int    // samples waiting for a batch
 	Flying        int    // batches in flight
-	HeldBytes     int64  // size of the samples waiting or in flight
+	HeldBytes     int    // size of the samples waiting or in flight
 }
 
-// Stats returns the current statistics. It takes the batchers' locks, so its caller may have to wait.
+// Stats returns the current statistics. It takes the scheduler's lock, so its caller may have to wait.
 func (g *Gateway) Stats() Stats {
 	answered := g.counts.answered.Load() // read first, so that Taken is never below Answered
 	s := Stats{
 		Taken: g.counts.taken.Load(), Answered: answered, Certified: g.counts.certified.Load(),
 		Batches: g.counts.batches.Load(), Disagreements: g.counts.disagreements.Load(),
-		Contradicted: g.counts.contradicted.Load(), HeldBytes: g.budget.held(),
+		Contradicted: g.counts.contradicted.Load(),
 	}
 	g.mu.Lock()
-	batchers := make([]*batcher, 0, len(g.batchers))
-	for _, b := range g.batchers {
-		batchers = append(batchers, b)
-	}
-	g.mu.Unlock()
-	for _, b := range batchers {
-		b.mu.Lock()
-		s.Queued += len(b.waiting)
-		for _, l := range b.lanes.of {
-			s.Queued += len(l.waiting)
-		}
-		s.Flying += b.batchesInFlight + b.lanes.trips
-		b.mu.Unlock()
-	}
+	defer g.mu.Unlock()
+	s.Queued, s.Flying, s.HeldBytes = g.scheduler.Load()
 	return s
 }
 
-// Probe takes and releases the locks of the queues, of the memory budget and of the accounts of meters. It omits that
-// of Network, which is held during calls to replicas.
+// HeldBack returns the number of meters that were held back in the last minute so that they do not delay others.
+func (g *Gateway) HeldBack() int { return g.scheduler.Restraints.Count(time.Now()) }
+
+// Probe takes and releases the locks of the scheduler and of the accounts of meters. It omits that of Network, which
+// is held during calls to replicas.
 func (g *Gateway) Probe() {
 	g.Stats()
 	g.Delivery()

@@ -1,9 +1,9 @@
 package gateway
 
-// This file is the path of an admitted sample (admit.go) through the gateway, in the order in which it runs:
+// This file is the path of a batch through the gateway, in the order in which it runs:
 //
-//	process  is called by the batcher for each batch, and moves one that takes too long to lanes (lane.go)
-//	convene  waits until enough endorsers have room (panel.go); their speed decides the size of the batch
+//	process  is started for each call of the scheduler
+//	convene  waits until enough endorsers have room (panel.go); their speed decides the size of a shared batch
 //	round    runs the next two steps, and queues the retries
 //	endorse  polls the endorsers (poll.go) and groups the samples by the claims that they agree on (ballot.go)
 //	submit   sends each group to the ledger and answers its samples
@@ -12,9 +12,7 @@ package gateway
 
 import (
 	"context"
-	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -22,16 +20,16 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
-	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/system/sleep"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/refusal"
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
-	"github.com/lacre-metrology/lacre/platform/rpcserver"
 	"github.com/lacre-metrology/lacre/platform/tracing"
+	"github.com/lacre-metrology/lacre/services/ingest/internal/schedule"
 )
 
 const (
@@ -47,8 +45,6 @@ const (
 	roundTimeout = 30 * time.Second
 	// catchUp limits the wait for the follower to reach the height at which a replica answered.
 	catchUp = time.Second
-	// endorseTimeout bounds one poll of endorsers for a batch.
-	endorseTimeout = 10 * time.Second
 	// hedgeDelay is how long an endorser may take before another is also asked.
 	hedgeDelay = 2 * time.Second
 )
@@ -60,95 +56,83 @@ type Answer struct {
 	Err     error
 }
 
-// Sample is a meter's sample in flight. One goroutine owns it at a time: the one that processes its batch.
+// Sample is a meter's sample in flight. While it is in a call, the goroutine of that call owns these fields.
 type Sample struct {
-	Parsed    *sample.Sample
-	Signature []byte
-	Raw       []byte
+	schedule.Sample
 
-	key       sampleKey
-	submitter string // see Source.submitter
-	number    uint64 // position among the accepted samples
-	accepted  time.Time
-	batcher   *batcher    // nil for a copy
-	copies    []*Sample   // copies that get its answer; guarded by the gateway's mutex
-	departed  atomic.Bool // whether it has been sent to endorsers
-
-	// The batcher's mutex guards these while the sample is in a fairQueue.
-	round      uint64
-	next       *Sample // its submitter's next sample
-	backlogged bool    // whether it was queued behind another sample of its submitter
-
-	apart     bool // whether it has been in a lane
-	suspect   bool // whether it must be computed in a lane
-	alone     bool // whether it must be the only sample of its call
-	long      bool // whether it has exceeded timeLimit before
-	overruns  int  // how often it did so while the endorsers worked
-	restarted bool // whether a poll for it was restarted
-
-	size        int                  // size in bytes, counted against the limits
-	queued      time.Time            // when it began to wait for a batch
-	span        tracing.Span         // trace span that ends when the sample is answered
-	tries       int                  // inconclusive rounds so far
-	followUp    bool                 // whether its meter sent it right after receiving an answer
 	disputed    bool                 // whether a disagreement about it was reported
 	disposition recordv1.Disposition // as last submitted
-	settle      func()               // releases the sample's resources
-	once        sync.Once
-	onAnswer    func(Answer) // called once
+	span        tracing.Span         // trace span that ends when the sample is answered
+	onAnswer    func(Answer)         // called once
 }
 
-func (s *Sample) answer(a Answer) {
-	s.once.Do(func() {
-		s.span.End(a.Err)
-		a.Sample = s.Parsed.Digest
-		s.onAnswer(a)
-		s.settle()
-	})
-}
-
-// process runs one round for a shared batch.
-func (g *Gateway) process(f *flight) {
-	b := f.batcher
-	snapshot, p, limit, err := g.convene(b)
+// process runs one round for a call of the scheduler.
+func (g *Gateway) process(call *schedule.Call, work *workload) {
+	defer g.drive(func() { g.scheduler.Finish(call, g.diskAllowance()) })
+	snapshot, p, limit, err := g.convene(call, work)
 	if err == nil {
 		defer p.unbook()
 	}
-	batch := g.shedStale(f.cut(limit))
-	if len(batch) == 0 {
-		return
+	if call.Shared {
+		g.drive(func() { g.scheduler.Fill(call, limit) })
 	}
-	if err != nil {
-		g.retry(b, batch, err, true)
+	batch := make([]*Sample, len(call.Samples))
+	for i, scheduled := range call.Samples {
+		batch[i] = sampleOf(scheduled)
+	}
+	if err != nil || len(batch) == 0 {
+		g.retry(batch, err, true)
 		return
 	}
 
-	p.patience = b.work.patience(batch, limit)
-	g.round(b, snapshot, p, batch, func(result timing, overdue []*Sample) {
-		b.work.notePoll(result, time.Now())
-		if len(overdue) > 0 {
-			b.isolate(overdue)
-		} else if result.decided && result.excess >= costlyBatch {
-			b.suspect(batch)
+	p.timeout = call.Timeout
+	p.apart = !call.Shared
+	if call.Shared {
+		p.patience = work.patience(batch, limit)
+	} else if len(batch) == 1 {
+		overtaken := func() { g.drive(func() { g.scheduler.Overtaken(call) }) }
+		p.watch = &watch{mayRestart: call.MayRestart, onOvertaken: overtaken}
+	}
+	g.round(call, snapshot, p, batch)
+}
+
+// convene returns the panel for a call, the snapshot on which the panel is based, and the number of samples that the
+// call may have. For a shared call, it waits until endorsers that satisfy the algorithm's policy have room, and books
+// them. The number is valid even after an error.
+func (g *Gateway) convene(call *schedule.Call, work *workload) (_ *follower.Snapshot, _ *panel, limit int, _ error) {
+	for {
+		snapshot, err := g.ledger.Snapshot()
+		if err != nil {
+			return nil, nil, record.MaxClaims, err
 		}
-		f.endorsed()
-	})
-	f.diskAllowance = g.diskAllowance()
+		terms, err := state.GetTerms(snapshot, call.Algorithm)
+		if err != nil {
+			return nil, nil, record.MaxClaims, err
+		}
+		p, err := newPanel(snapshot, g.networkID, call.Algorithm, terms.Policy, *g.contacts.Load(), work)
+		if err != nil || !call.Shared {
+			return snapshot, p, record.MaxClaims, err
+		}
+		if limit, ok := p.book(); ok {
+			return snapshot, p, limit, nil
+		}
+		<-work.freed // a call is in flight, and ends within its timeout
+	}
 }
 
 // retry queues the samples of an inconclusive round for another, and answers those that have had enough rounds.
 // fromSnapshot reports whether the error comes from the certified ledger.
-func (g *Gateway) retry(b *batcher, samples []*Sample, why error, fromSnapshot bool) {
+func (g *Gateway) retry(samples []*Sample, why error, fromSnapshot bool) {
 	var retry []*Sample
 	for _, s := range samples {
-		s.tries++
+		s.Tries++
 		switch {
 		case fromSnapshot && reason.Of(why) == reason.AlgorithmNotInForce:
-			s.answer(Answer{Err: why})
+			g.answer(s, nil, why)
 		case g.drain.working.Err() != nil:
-			s.answer(Answer{Err: stopping()})
-		case s.tries == maxTries:
-			s.answer(Answer{Err: withoutDelay(transient(why))})
+			g.answer(s, nil, stopping())
+		case s.Tries == maxTries:
+			g.answer(s, nil, withoutDelay(transient(why)))
 		default:
 			retry = append(retry, s)
 		}
@@ -157,65 +141,15 @@ func (g *Gateway) retry(b *batcher, samples []*Sample, why error, fromSnapshot b
 		return
 	}
 
-	delay := max(min(firstBackoff<<(retry[0].tries-1), maxBackoff), min(rpcerror.Delay(why), roundTimeout))
+	delay := max(min(firstBackoff<<(retry[0].Tries-1), maxBackoff), min(rpcerror.Delay(why), roundTimeout))
 	go func() {
-		select {
-		case <-time.After(delay):
-		case <-g.drain.working.Done():
-		}
-		b.add(retry...)
+		_ = sleep.For(g.drain.working, delay) // a stopping gateway answers the samples in their next round
+		g.drive(func() {
+			for _, s := range retry {
+				g.scheduler.Retry(&s.Sample)
+			}
+		})
 	}()
-}
-
-// assemble returns the panel for a batch of an algorithm, and the snapshot on which the panel is based.
-func (g *Gateway) assemble(b *batcher) (*follower.Snapshot, *panel, error) {
-	snapshot, err := g.ledger.Snapshot()
-	if err != nil {
-		return nil, nil, err
-	}
-	terms, err := state.GetTerms(snapshot, b.algorithm)
-	if err != nil {
-		return nil, nil, err
-	}
-	p, err := newPanel(snapshot, g.networkID, b.algorithm, terms.Policy, *g.contacts.Load(), b.work)
-	return snapshot, p, err
-}
-
-// convene waits until endorsers that satisfy the algorithm's policy have room for a batch, and books them. It returns
-// their panel, the snapshot on which the panel is based, and the number of samples that the batch may have. After an
-// error, the panel is nil and the number is maxBatch.
-func (g *Gateway) convene(b *batcher) (_ *follower.Snapshot, _ *panel, batchLimit int, _ error) {
-	for {
-		snapshot, p, err := g.assemble(b)
-		if err != nil {
-			return nil, nil, maxBatch, err
-		}
-		if limit, ok := p.book(); ok {
-			return snapshot, p, limit, nil
-		}
-		<-b.work.freed // a call is in flight, and ends within endorseTimeout
-	}
-}
-
-// shedStale refuses the samples that have waited for too long, and returns the others.
-func (g *Gateway) shedStale(batch []*Sample) []*Sample {
-	now := time.Now()
-	fresh := batch[:0]
-	for _, s := range batch {
-		waited := now.Sub(s.queued)
-		if waited <= 2*maxWait {
-			fresh = append(fresh, s)
-			continue
-		}
-		queue := fmt.Sprintf("the sample has waited for a batch for %s; the limit is %s",
-			waited.Round(time.Millisecond), 2*maxWait)
-		if s.backlogged {
-			s.answer(Answer{Err: rpcserver.Overloaded(queue, 0)}) // as in begin
-		} else {
-			s.answer(Answer{Err: g.budget.shed(queue, s.size, now)})
-		}
-	}
-	return fresh
 }
 
 // transient turns the failure of a whole batch into a transient error. Only a reason given for a specific sample
@@ -231,27 +165,30 @@ func transient(err error) error {
 }
 
 // round endorses a batch and submits the result. It answers the samples that are settled, and queues those that may
-// succeed in another round. In between, it calls polled, which takes over the samples whose poll ran out of time.
-func (g *Gateway) round(b *batcher, snapshot *follower.Snapshot, p *panel, batch []*Sample,
-	polled func(result timing, overdue []*Sample)) {
+// succeed in another round.
+func (g *Gateway) round(call *schedule.Call, snapshot *follower.Snapshot, p *panel, batch []*Sample) {
 	g.counts.batches.Add(1)
-	for _, s := range batch {
-		s.departed.Store(true)
-	}
 	ctx, span := g.traceBatch(g.drain.working, batch)
 	endorsing, cancel := context.WithTimeout(ctx, 3*p.timeout) // a group may need a second poll
 	defer cancel()
 	began := time.Now()
 	sets, again, result, why := g.endorse(endorsing, p, batch)
 
-	submitting, cancel := g.withDiskTimeout(ctx, roundTimeout-min(time.Since(began), endorseTimeout))
+	submitting, cancel := g.withDiskTimeout(ctx, roundTimeout-min(time.Since(began), schedule.CallTimeout))
 	defer cancel()
-	if result.overdue {
-		polled(result, again)
+	var overdue []*schedule.Sample
+	if result.Overdue {
+		for _, s := range again {
+			overdue = append(overdue, &s.Sample)
+		}
 		again = nil
-	} else {
-		polled(result, nil)
 	}
+	if call.Shared {
+		p.work.notePoll(result)
+	}
+	var pause time.Duration
+	g.drive(func() { pause = g.scheduler.Polled(call, result, overdue) })
+	_ = sleep.For(g.drain.working, pause) // as in retry
 
 	for _, set := range sets {
 		failed, err := g.submit(submitting, snapshot, p.algorithm, set)
@@ -260,7 +197,7 @@ func (g *Gateway) round(b *batcher, snapshot *follower.Snapshot, p *panel, batch
 		}
 	}
 	span.End(why)
-	g.retry(b, again, why, false)
+	g.retry(again, why, false)
 }
 
 // endorsed is a group of samples whose claims enough endorsers signed together.
@@ -272,7 +209,7 @@ type endorsed struct {
 // endorse collects endorsements for a batch, and answers the samples that the endorsers refuse. The second result
 // lists the samples that may succeed in another round. The error is the reason for their failure in this round.
 func (g *Gateway) endorse(ctx context.Context, p *panel,
-	batch []*Sample) (sets []endorsed, again []*Sample, _ timing, why error) {
+	batch []*Sample) (sets []endorsed, again []*Sample, _ schedule.Poll, why error) {
 	asking, span := g.Traces.Below(ctx, "gateway.endorse")
 	b := p.poll(asking, batch, g.hedgeDelay)
 	span.End(nil)
@@ -283,7 +220,7 @@ func (g *Gateway) endorse(ctx context.Context, p *panel,
 		case !decided:
 			again, why = append(again, s), b.shortfall()
 		case len(o.claim) == 0:
-			s.answer(Answer{Err: b.refusal(i)})
+			g.answer(s, nil, b.refusal(i))
 		}
 	}
 	for _, agreed := range b.agreed() {
@@ -330,7 +267,7 @@ func (g *Gateway) submit(ctx context.Context, snapshot *follower.Snapshot, algor
 	quorum := &refusal.Measurements{
 		Samples: make([]digest.Digest, len(set.samples)), Height: snapshot.Head().Height,
 		Trusted: sync.OnceValue(func() *trust.Bundle { return g.trusted(ctx) }),
-		Deliver: func(i int, receipt []byte) { set.samples[i].answer(Answer{Receipt: receipt}) },
+		Deliver: func(i int, receipt []byte) { g.answer(set.samples[i], receipt, nil) },
 	}
 	for i, s := range set.samples {
 		quorum.Samples[i] = s.Parsed.Digest
@@ -338,7 +275,7 @@ func (g *Gateway) submit(ctx context.Context, snapshot *follower.Snapshot, algor
 	submitting, span := g.Traces.Below(ctx, "gateway.submit")
 	response, err := g.ledger.SubmitChecked(submitting, request, quorum.Check)
 	span.End(err)
-	lastTry := func(i int) bool { return set.samples[i].tries == maxTries-1 }
+	lastTry := func(i int) bool { return set.samples[i].Tries == maxTries-1 }
 	for replica, samples := range quorum.Contradicted(response, lastTry) {
 		g.counts.contradicted.Add(uint64(samples))
 		g.log.WarnContext(ctx, "a replica permanently refuses samples and no other replica confirms the refusal: it may "+
@@ -368,7 +305,7 @@ func (g *Gateway) submit(ctx context.Context, snapshot *follower.Snapshot, algor
 			}
 			again, why = append(again, s), refused(outcome)
 		default:
-			s.answer(Answer{Err: refused(outcome)})
+			g.answer(s, nil, refused(outcome))
 		}
 	}
 	if len(again) > 0 {

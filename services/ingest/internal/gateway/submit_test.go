@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/sample"
+	"github.com/lacre-metrology/lacre/core/signature"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
@@ -42,10 +43,12 @@ func TestASampleOutlastsAnElection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ledger := new(leaderless)
 		g := New(digest.Zero, "gateway", ledger, nil, nil, slog.New(slog.DiscardHandler))
-		b := newBatcher(digest.Zero, 0, g.process)
 		told := make(chan Answer, 1)
-		s := &Sample{Parsed: new(sample.Sample), onAnswer: func(a Answer) { told <- a }, settle: func() {}}
-		b.add(s)
+		s := &Sample{Parsed: new(sample.Sample), Signature: make([]byte, signature.Size),
+			onAnswer: func(a Answer) { told <- a }}
+		if err := g.enter(s, ""); err != nil {
+			t.Fatal(err)
+		}
 		if a := <-told; reason.Of(a.Err) != reason.NotReady {
 			t.Errorf("answered with %v, want NOT_READY", a.Err)
 		}

@@ -3,6 +3,9 @@ package gateway
 import (
 	"sync"
 	"time"
+
+	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/services/ingest/internal/schedule"
 )
 
 const (
@@ -24,13 +27,6 @@ const (
 	patienceFactor = 4
 	// patientBytes is the size of a batch that earns it a second of patience.
 	patientBytes = 128 << 10
-
-	// costlyFactor is how many times longer than usual an endorser must compute for any of the time to be excess.
-	costlyFactor = 8
-	// costlyBatch is the excess from which a shared batch is costly. It is above the 100 ms for which an endorser may
-	// wait for its interpreter. costlyCall is the excess that then singles out a submitter.
-	costlyBatch = 150 * time.Millisecond
-	costlyCall  = 25 * time.Millisecond
 )
 
 // workload records how busy and how fast each endorser is with one algorithm (ADR 64). It is safe for concurrent use.
@@ -38,13 +34,9 @@ type workload struct {
 	freed chan struct{} // signalled when a call ends
 
 	mu    sync.Mutex
-	loads map[string]load // by node id; guarded by mu
-	turns uint64          // bookings so far; guarded by mu
-	peak  time.Duration   // recent peak of the duration of shared polls; guarded by mu
-	fuel  float64         // moving average of the fuel of a sample in a shared batch; guarded by mu
-	// when the newest shared poll was decided, and since when that has happened without a long pause; guarded by mu
-	decided, steadySince time.Time
-	heard                time.Time // when an endorser last answered a call; guarded by mu
+	loads map[string]*load // by node id; guarded by mu
+	turns uint64           // bookings so far; guarded by mu
+	peak  time.Duration    // recent peak of the duration of shared polls; guarded by mu
 }
 
 // load is one endorser's part of a workload.
@@ -58,31 +50,23 @@ type load struct {
 }
 
 func newWorkload() *workload {
-	return &workload{freed: make(chan struct{}, 1), loads: make(map[string]load), peak: minPatience}
+	return &workload{freed: make(chan struct{}, 1), loads: make(map[string]*load), peak: minPatience}
 }
 
 // of returns an endorser's current load.
-func (w *workload) of(c *contact) load {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.lookUp(c)
-}
-
-// lookUp is like of. The caller holds mu.
-func (w *workload) lookUp(c *contact) load {
-	if l, known := w.loads[c.NodeID()]; known {
-		return l
-	}
-	return load{batchLimit: firstBatchLimit}
+func (w *workload) of(c *contact) (current load) {
+	w.update(c, func(l *load) { current = *l })
+	return current
 }
 
 // update changes an endorser's load. It calls change with mu held.
 func (w *workload) update(c *contact, change func(*load)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	l := w.lookUp(c)
-	change(&l)
-	w.loads[c.NodeID()] = l
+	if w.loads[c.NodeID()] == nil {
+		w.loads[c.NodeID()] = &load{batchLimit: firstBatchLimit}
+	}
+	change(w.loads[c.NodeID()])
 }
 
 // book is like begin for an endorser that is a batch's first choice. Only such a call uses up the endorser's turn.
@@ -114,7 +98,7 @@ func (w *workload) end(c *contact) {
 // learn adjusts an endorser's batch limit after it has computed on a number of samples for the given time. A batch may
 // always have a sample for each of the endorser's workers.
 func (w *workload) learn(c *contact, samples int, computing time.Duration, workers int) {
-	inTarget := int(min(time.Duration(samples)*computingTarget/max(computing, 1), maxBatch))
+	inTarget := int(min(time.Duration(samples)*computingTarget/max(computing, 1), record.MaxClaims))
 	w.update(c, func(l *load) {
 		proven := max(l.batchLimit, batchGrowth*samples)
 		l.batchLimit = max(min(inTarget, proven), workers, 1)
@@ -122,16 +106,17 @@ func (w *workload) learn(c *contact, samples int, computing time.Duration, worke
 }
 
 // noteAnswer records that an endorser has answered a call, and returns the time by which its computing exceeded
-// costlyFactor times the usual.
+// schedule.CostlyFactor times the usual.
 func (w *workload) noteAnswer(c *contact, call answeredCall) (excess time.Duration) {
 	w.update(c, func(l *load) {
-		w.heard = time.Now()
-		l.answered = later(l.answered, call.began)
+		if call.began.After(l.answered) {
+			l.answered = call.began
+		}
 		l.workers = call.workers
 		// A few samples take as long as one for each worker.
 		samples := max(call.samples, call.workers)
 		if l.usual > 0 {
-			excess = max(call.computing-time.Duration(costlyFactor*samples)*l.usual, 0)
+			excess = max(call.computing-time.Duration(schedule.CostlyFactor*samples)*l.usual, 0)
 		}
 
 		switch each := max(call.computing/time.Duration(samples), 1); {
@@ -168,56 +153,24 @@ func (w *workload) patience(batch []*Sample, batchLimit int) time.Duration {
 	return max(minPatience, sending, patienceFactor*max(w.peak, computing))
 }
 
-// notePoll records how a shared poll ended.
-func (w *workload) notePoll(result timing, now time.Time) {
+// notePoll records how long a shared poll took.
+func (w *workload) notePoll(result schedule.Poll) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
-	case result.overdue:
-		w.peak = max(w.peak, result.took)
-	case result.decided:
-		w.peak = max(w.peak-w.peak/4, result.took)
-		if now.Sub(w.decided) > slowCall {
-			w.steadySince = now
-		}
-		w.decided = now
-		if w.fuel == 0 {
-			w.fuel = result.fuel
-		}
-		w.fuel += (min(result.fuel, 2*w.fuel) - w.fuel) / 8
+	case result.Overdue:
+		w.peak = max(w.peak, result.Took)
+	case result.Decided:
+		w.peak = max(w.peak-w.peak/4, result.Took)
 	}
 }
 
-// showsCost reports whether the excess of a decided call is due to its samples. A small excess can be an endorser's
-// wait for its interpreter, so the samples must then have used far more fuel than usual.
-func (w *workload) showsCost(result timing) bool {
+// workers returns the number of samples that all endorsers together compute at once.
+func (w *workload) workers() (workers int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return result.excess >= costlyBatch || result.excess >= costlyCall && result.fuel > costlyFactor*w.fuel
-}
-
-// steady reports whether the endorsers have worked for the last maxWait, so that an outage does not explain a backlog.
-func (w *workload) steady(now time.Time) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return now.Sub(w.decided) <= slowCall && now.Sub(w.steadySince) >= maxWait
-}
-
-// silence returns the time since an endorser last answered a call.
-func (w *workload) silence(now time.Time) time.Duration {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return now.Sub(w.heard)
-}
-
-// slowRoom returns how many slow lanes may be at the endorsers. Each needs a worker at about two of them. There is
-// always room for two, so that one submitter cannot block the others.
-func (w *workload) slowRoom() int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	workers := 0
 	for _, l := range w.loads {
 		workers += l.workers
 	}
-	return min(max(workers/2, 2), maxSlowCalls)
+	return workers
 }

@@ -30,15 +30,3 @@ func TestASingleSampleIsNotCostlyForAnEndorserWithManyWorkers(t *testing.T) {
 		t.Errorf("the excess is %s, want none", excess)
 	}
 }
-
-func TestSlowLanesGetRoomInProportionToTheWorkers(t *testing.T) {
-	for workers, want := range map[int]int{1: 2, 4: 4, 64: maxSlowCalls} {
-		w := newWorkload()
-		for _, id := range []string{"a", "b"} {
-			w.noteAnswer(contactNamed(id), answeredCall{samples: 1, workers: workers})
-		}
-		if got := w.slowRoom(); got != want {
-			t.Errorf("two endorsers with %d workers each have room for %d lanes, want %d", workers, got, want)
-		}
-	}
-}

@@ -1,4 +1,4 @@
-package gateway
+package schedule
 
 import (
 	"strings"
@@ -7,11 +7,11 @@ import (
 )
 
 func TestSubmittersTakeTurnsInTheirOwnOrder(t *testing.T) {
-	q := fairQueue{shares: make(map[string]backlog)}
+	q := fairQueue{backlogs: make(map[string]backlog)}
 	now := time.Unix(1e9, 0)
 	push := func(names string) {
 		for name := range strings.FieldsSeq(names) {
-			q.push(&Sample{submitter: name[:1], Raw: []byte(name), size: 1}, now)
+			q.push(&Sample{Submitter: name[:1], Raw: []byte(name), Size: 1}, now)
 		}
 	}
 	check := func(batch []*Sample, want string) {
@@ -36,9 +36,9 @@ func TestSubmittersTakeTurnsInTheirOwnOrder(t *testing.T) {
 	check(pop(2*batchShare), "a3 b1 c1 a4 b2")
 	push("c2")
 	check(pop(batchShare), "a5 b3 c2")
-	now = now.Add(contendedFor)
+	now = now.Add(maxWait)
 	check(pop(batchShare), "a6 a7 a8 a9")
-	if len(q.shares) != 0 || q.bytes != 0 {
-		t.Errorf("the empty queue has %d shares and %d bytes", len(q.shares), q.bytes)
+	if len(q.backlogs) != 0 || q.bytes != 0 {
+		t.Errorf("the empty queue has %d backlogs and %d bytes", len(q.backlogs), q.bytes)
 	}
 }

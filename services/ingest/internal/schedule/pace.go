@@ -1,4 +1,4 @@
-package gateway
+package schedule
 
 import (
 	"maps"
@@ -7,9 +7,9 @@ import (
 	"github.com/lacre-metrology/lacre/internal/node/pace"
 )
 
-// pacer limits a busy batcher to one small batch per interval (ADR 30). Intervals begin at multiples of their length on
+// pacer limits a busy queue to one small batch per interval (ADR 30). Intervals begin at multiples of their length on
 // the wall clock, so the batches of all gateways and algorithms reach the ledger together and share a block. A wrong
-// clock costs only latency. The batcher's mutex guards a pacer.
+// clock costs only latency.
 type pacer struct {
 	bucket pace.Bucket // a token for each sample that is not a follow-up
 	due    time.Time   // earliest time at which the next small batch may be sent
@@ -20,9 +20,6 @@ type pacer struct {
 
 // noteAnswer records that a meter is about to get an answer.
 func (p *pacer) noteAnswer(meter string, now time.Time) {
-	if p.answered == nil {
-		p.answered = make(map[string]time.Time)
-	}
 	if now.Sub(p.pruned) > p.bucket.Interval {
 		maps.DeleteFunc(p.answered, func(_ string, at time.Time) bool { return !p.recent(at, now) })
 		p.pruned = now
@@ -52,7 +49,7 @@ func holdable(samples []*Sample) bool {
 	}
 	followUps := 0
 	for _, s := range samples {
-		if s.tries > 0 {
+		if s.Tries > 0 {
 			return false
 		}
 		if s.followUp {
