@@ -3,8 +3,10 @@ package sandbox
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
 	"github.com/lacre-metrology/lacre/core/benchtest"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
@@ -69,6 +71,28 @@ func BenchmarkSpeed(b *testing.B) {
 				}
 			})
 		})
+	}
+}
+
+// BenchmarkBuiltIn runs each built-in module on its recorded sound measurement, in the form that Run chooses.
+func BenchmarkBuiltIn(b *testing.B) {
+	calls := readBuiltInCalls(b)
+	e := newEngine(b, Config{CrossCheck: CrossCheckNever})
+	for _, kind := range instrument.All() {
+		for _, module := range kind.Modules {
+			recorded := calls[module.Name+" "+module.Version]
+			call := recorded[slices.IndexFunc(recorded, func(call builtInCall) bool { return call.Name == "sound" })]
+			b.Run("module="+module.Name+"-"+module.Version, func(b *testing.B) {
+				p := load(b, e, module.Bytes())
+				run := func() {
+					if r, err := p.Run(call.Input, module.FuelLimit); err != nil || r.FuelUsed != call.FuelUsed {
+						b.Fatal(r, err)
+					}
+				}
+				run() // a long call compiles the sliced form
+				benchtest.Loop(b, 1, run)
+			})
+		}
 	}
 }
 

@@ -28,9 +28,9 @@ type builtInCall struct {
 	FuelUsed uint64 `json:"fuel_used"`
 }
 
-// TestBuiltInModuleVectors checks that every version of every built-in module returns the recorded results and uses
-// the recorded fuel. LACRE_GOLDEN=write records a new module, but never changes an existing call.
-func TestBuiltInModuleVectors(t *testing.T) {
+// readBuiltInCalls returns the recorded calls by the name and version of their module.
+func readBuiltInCalls(t testing.TB) map[string][]builtInCall {
+	t.Helper()
 	text, err := os.ReadFile(builtInCallsFile)
 	if err != nil {
 		t.Fatal(err)
@@ -39,6 +39,13 @@ func TestBuiltInModuleVectors(t *testing.T) {
 	if err := json.Unmarshal(text, &calls); err != nil {
 		t.Fatal(err)
 	}
+	return calls
+}
+
+// TestBuiltInModuleVectors checks that every version of every built-in module returns the recorded results and uses
+// the recorded fuel. LACRE_GOLDEN=write records a new module, but never changes an existing call.
+func TestBuiltInModuleVectors(t *testing.T) {
+	calls := readBuiltInCalls(t)
 	engine := newEngine(t, Config{CrossCheck: CrossCheckNever})
 	checked := make(map[string][]builtInCall)
 	for _, kind := range instrument.All() {
