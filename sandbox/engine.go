@@ -155,14 +155,14 @@ func (e *Engine) Load(ctx context.Context, module []byte) (*Program, error) {
 	if err != nil {
 		return nil, err
 	}
-	sliced := metering.Sliced(checked)
+	sliced := metering.Form{Sliced: true}
 	authority, err := newPool(ctx, e.interpreter, checked, sliced, interpretedSlice, e.config.MaxInstances)
 	if err != nil {
 		return nil, err
 	}
 	p := &Program{engine: e, module: checked, authority: authority, background: newBackgroundChecks()}
 	if e.compiler != nil {
-		standalone := metering.Standalone(checked)
+		standalone := metering.Form{}
 		if compiled, err := newPool(ctx, e.compiler, checked, standalone, MaxFuel, e.config.MaxInstances); err == nil {
 			p.compiled = compiled
 		}

@@ -22,6 +22,7 @@ type pool struct {
 	runtime  wazero.Runtime
 	compiled wazero.CompiledModule
 	module   *profile.Module
+	form     metering.Form
 	state    []metering.State
 	image    []byte        // memory after instantiation, up to the last data byte
 	slice    int64         // the fuel that a call gets at a time; MaxFuel for the standalone form
@@ -32,21 +33,21 @@ type pool struct {
 	idle []*instance // a stack, so that the most recently used instance is reused first; guarded by mu
 }
 
-// newPool compiles an instrumented module. It recovers from a compiler panic on unexpected input, which must not
+// newPool compiles a module in the given form. It recovers from a compiler panic on unexpected input, which must not
 // crash the node.
-func newPool(ctx context.Context, r wazero.Runtime, m *profile.Module, instrumented []byte, slice int64,
+func newPool(ctx context.Context, r wazero.Runtime, m *profile.Module, form metering.Form, slice int64,
 	bound int) (p *pool, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			p, err = nil, fmt.Errorf("%w: compiling module %x: panic: %v", ErrEngine, m.Digest, cause)
 		}
 	}()
-	compiled, err := r.CompileModule(ctx, instrumented)
+	compiled, err := r.CompileModule(ctx, metering.Rewrite(m, form))
 	if err != nil {
 		return nil, fmt.Errorf("%w: compiling module %x: %w", ErrEngine, m.Digest, err)
 	}
 	return &pool{
-		runtime: r, compiled: compiled, module: m, state: metering.States(m), image: m.InitialData(),
+		runtime: r, compiled: compiled, module: m, form: form, state: metering.States(m), image: m.InitialData(),
 		slice: slice, slots: make(chan struct{}, bound), maxIdle: runtime.GOMAXPROCS(0),
 	}, nil
 }
@@ -65,7 +66,7 @@ func (p *pool) execute(ctx context.Context, input []byte, fuelLimit uint64) (Res
 	}
 	result, reusable, err := in.call(ctx, p.module, input, fuelLimit)
 	if reusable {
-		in.restore(p.module, p.image, len(input))
+		p.restore(in, len(input))
 	}
 	if !reusable || !p.keep(in) {
 		// Ignore the error. Nothing depends on a discarded instance, and its memory is garbage collected.
@@ -203,20 +204,29 @@ func isTrap(err error) bool {
 	return slices.Contains(traps, firstLine)
 }
 
-// restore resets the instance to its state after instantiation. It restores memory up to the highest byte of the
-// input region that the host or the module wrote, and memory above that region up to the highest byte that the
-// module wrote. It also resets every mutable global, except the added ones, which are set before each call. It
-// skips the unused rest of the input region, which is nearly all of that region. Otherwise a module with variables
-// above the region would pay for half a megabyte on each call.
-func (in *instance) restore(m *profile.Module, image []byte, inputBytes int) {
+// restore resets an instance to its state after instantiation: its memory, and every mutable global except the added
+// ones, which are set before each call.
+func (p *pool) restore(in *instance, inputBytes int) {
+	if p.form.Untracked {
+		in.restoreRange(p.image, 0, p.module.MemoryBytes)
+	} else {
+		in.restoreWritten(p.module, p.image, inputBytes)
+	}
+	for _, s := range in.state {
+		s.global.Set(s.init)
+	}
+}
+
+// restoreWritten restores memory up to the highest byte of the input region that the host or the module wrote, and
+// memory above that region up to the highest byte that the module wrote. It skips the unused rest of the input region,
+// which is nearly all of that region. Otherwise a module with variables above the region would pay for half a megabyte
+// on each call.
+func (in *instance) restoreWritten(m *profile.Module, image []byte, inputBytes int) {
 	written := max(m.InputPtr+uint32(inputBytes), uint32(in.highWater.Get()))
 	in.restoreRange(image, 0, written)
 	inputEnd, top := m.InputPtr+m.InputCap, uint32(in.top.Get())
 	if top > inputEnd {
 		in.restoreRange(image, max(written, inputEnd-min(inputEnd, straddle)), top)
-	}
-	for _, s := range in.state {
-		s.global.Set(s.init)
 	}
 }
 

@@ -117,14 +117,18 @@ func (p *Program) runCompiled(ctx context.Context, input []byte, fuelLimit uint6
 	return result, err
 }
 
+// maxUntrackedBytes is the largest memory that is restored as a whole after a long call. That takes about a tenth of
+// the time of one slice, whereas tracking the stores can take a quarter of the call.
+const maxUntrackedBytes = 1 << 20
+
 // slicedForm returns the executor for calls that need several slices. It compiles the sliced form on first use,
 // because most programs never need it. If the compiler fails, such calls run on the interpreter.
 func (p *Program) slicedForm(ctx context.Context) executor {
 	p.compileSliced.Do(func() {
 		e := p.engine
 		ctx := context.WithoutCancel(ctx) // later calls need the result too
-		binary := metering.Sliced(p.module)
-		sliced, err := newPool(ctx, e.compiler, p.module, binary, compiledSlice, e.config.MaxInstances)
+		form := metering.Form{Sliced: true, Untracked: p.module.MemoryBytes <= maxUntrackedBytes}
+		sliced, err := newPool(ctx, e.compiler, p.module, form, compiledSlice, e.config.MaxInstances)
 		if err == nil {
 			p.sliced = sliced
 		}

@@ -236,9 +236,12 @@ func TestMarksAreExact(t *testing.T) {
 					top = max(top, cell+8)
 				}
 			}
-			p := load(t, e, w.WithMeasure(nil,
+			module := w.WithMeasure(nil,
 				w.I32Const(int32(first)), w.I64Const(-1), w.Store(0x37, 0, 0),
-				w.I32Const(int32(second)), w.I64Const(-1), w.Store(0x37, 0, 0), returns(0, w.I64Const(1))).Encode())
+				w.I32Const(int32(second)), w.I64Const(-1), w.Store(0x37, 0, 0), returns(0, w.I64Const(1)))
+			module.MemoryMin = maxUntrackedBytes/profile.PageBytes + 1 // so that every form tracks its stores
+			module.MemoryMax = module.MemoryMin
+			p := load(t, e, module.Encode())
 			for name, x := range executors(p) {
 				if _, err := x.execute(t.Context(), nil, plenty); err != nil {
 					t.Fatal(err)
@@ -249,6 +252,25 @@ func TestMarksAreExact(t *testing.T) {
 						name, first, second, in.highWater.Get(), in.top.Get(), highWater, top)
 				}
 			}
+		}
+	}
+}
+
+// TestRunRestoresTheEndsOfMemory uses the largest memory that is restored as a whole, and the next size.
+func TestRunRestoresTheEndsOfMemory(t *testing.T) {
+	e := newEngine(t, Config{MaxInstances: 1, CrossCheck: CrossCheckNever})
+	for _, size := range []int32{maxUntrackedBytes, maxUntrackedBytes + profile.PageBytes} {
+		module := w.WithMeasure(nil,
+			w.I32Const(0), w.I64Const(-1), w.Store(0x37, 0, 0),
+			w.I32Const(size-8), w.I64Const(-1), w.Store(0x37, 0, 0), returns(0, w.I64Const(1)))
+		module.Data = []w.Data{{Offset: 0, Bytes: []byte("lacre")}}
+		module.MemoryMin = uint64(size / profile.PageBytes)
+		module.MemoryMax = module.MemoryMin
+		for name, x := range executors(load(t, e, module.Encode())) {
+			if got := mustExecute(t, x, []byte{1}, plenty); got.Outcome != Completed {
+				t.Errorf("%s, %d bytes: got %v, want a completed run", name, size, got)
+			}
+			assertPristine(t, name, x.(*pool))
 		}
 	}
 }

@@ -15,7 +15,6 @@ import (
 
 	"github.com/lacre-metrology/lacre/internal/node/runhooks"
 	"github.com/lacre-metrology/lacre/internal/testing/testtier"
-	"github.com/lacre-metrology/lacre/sandbox/fuel"
 	"github.com/lacre-metrology/lacre/sandbox/internal/metering"
 	"github.com/lacre-metrology/lacre/sandbox/profile"
 	w "github.com/lacre-metrology/lacre/sandbox/wasmtest"
@@ -36,9 +35,9 @@ func countDown(tail []byte) []byte {
 
 func iterations(n uint64) []byte { return binary.LittleEndian.AppendUint32(nil, uint32(n)) }
 
-func testPool(t *testing.T, r wazero.Runtime, m *profile.Module, instrumented []byte, slice int64) *pool {
+func testPool(t *testing.T, r wazero.Runtime, m *profile.Module, form metering.Form, slice int64) *pool {
 	t.Helper()
-	p, err := newPool(t.Context(), r, m, instrumented, slice, 1)
+	p, err := newPool(t.Context(), r, m, form, slice, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,9 +60,14 @@ func TestSlicesChangeNoResult(t *testing.T) {
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
 	e := newEngine(t, Config{})
-	runtimes := map[string]wazero.Runtime{"interpreter": e.interpreter}
+	type variant struct {
+		runtime wazero.Runtime
+		form    metering.Form
+	}
+	variants := map[string]variant{"interpreter": {e.interpreter, metering.Form{Sliced: true}}}
 	if e.compiler != nil {
-		runtimes["compiler"] = e.compiler
+		variants["compiler"] = variant{e.compiler, metering.Form{Sliced: true}}
+		variants["untracked compiler"] = variant{e.compiler, metering.Form{Sliced: true, Untracked: true}}
 	}
 	seen := make(map[Outcome]int)
 	for i := range modules {
@@ -75,14 +79,14 @@ func TestSlicesChangeNoResult(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		reference := testPool(t, e.interpreter, m, fuel.Instrument(m).Binary, MaxFuel)
+		reference := testPool(t, e.interpreter, m, metering.Form{}, MaxFuel)
 		whole := mustExecute(t, reference, data, mostFuel)
 		seen[whole.Outcome]++
 		needed := whole.FuelUsed
 		limits := []uint64{0, random.Uint64N(500), random.Uint64N(needed), needed - 1, needed, needed + 1}
-		for name, r := range runtimes {
+		for name, variant := range variants {
 			for _, slice := range []int64{0, 1, 2 + random.Int64N(200), int64(needed - 1), int64(needed)} {
-				sliced := testPool(t, r, m, metering.Sliced(m), slice)
+				sliced := testPool(t, variant.runtime, m, variant.form, slice)
 				for _, limit := range limits {
 					want := mustExecute(t, reference, data, limit)
 					if got := mustExecute(t, sliced, data, limit); !got.Equal(want) {
@@ -112,7 +116,7 @@ func TestRunIsExactAroundTheEndOfASlice(t *testing.T) {
 	}
 	for outcome, tail := range tails {
 		p := load(t, e, countDown(tail))
-		reference := testPool(t, e.interpreter, p.module, fuel.Instrument(p.module).Binary, MaxFuel)
+		reference := testPool(t, e.interpreter, p.module, metering.Form{}, MaxFuel)
 		// A failure reports the limit, so search for the fuel that a few iterations need.
 		need := func(n uint64) (limit uint64) {
 			for mustExecute(t, reference, iterations(n), limit).Outcome == OutOfFuel {

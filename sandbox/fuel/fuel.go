@@ -37,7 +37,8 @@
 // of restoring memory proportional to what was written, and do not change what the module computes. A br_if to a loop
 // becomes an equivalent br inside an if. The inert table and the custom section are dropped.
 //
-// Package sandbox also runs a second form of the module, which makes the same charges but gets its fuel in slices.
+// Package sandbox also runs other forms of the module. They make the same charges, but may get their fuel in slices, or
+// track no stores.
 //
 // Invariants:
 //
@@ -80,7 +81,7 @@ type Instrumented struct {
 
 // Instrument adds fuel to a module.
 func Instrument(m *profile.Module) Instrumented {
-	out := Instrumented{Binary: metering.Standalone(m)}
+	out := Instrumented{Binary: metering.Rewrite(m, metering.Form{})}
 	for _, s := range metering.States(m) {
 		out.State = append(out.State, State(s))
 	}

@@ -1,10 +1,10 @@
 // Package metering is the rewriter behind package fuel, which describes the charges and the added code. It writes a
-// module in two forms, which differ only in what happens when a charge leaves the counter negative: the standalone
-// form traps, and the sliced form asks its host for more fuel.
+// module in a standalone or a sliced form, which differ in what happens when a charge leaves the counter negative: the
+// standalone form traps, and the sliced form asks its host for more fuel. The other options of Form affect only speed.
 //
 // Source: docs/formats.md, "Fuel".
 //
-// Invariant: both forms make the same charges at the same points.
+// Invariant: all forms make the same charges at the same points.
 package metering
 
 import (
@@ -71,14 +71,18 @@ func States(m *profile.Module) []State {
 
 func stateExport(global int) string { return exportGlobal + strconv.Itoa(global) }
 
-// Standalone returns the form that has no imports, and gets all its fuel before a call.
-func Standalone(m *profile.Module) []byte { return rewrite(m, false) }
+// Form selects how a module is rewritten. The zero value is the standalone form, which has no imports, and gets all its
+// fuel before a call.
+type Form struct {
+	// Sliced makes the module import ImportRefuel. The import is function 0, so the index of every other function is
+	// one higher than in the original.
+	Sliced bool
+	// Untracked leaves the high-water marks unchanged by stores, so the host must restore the whole memory.
+	Untracked bool
+}
 
-// Sliced returns the form that imports ImportRefuel. The import is function 0, so the index of every other function
-// is one higher than in the original.
-func Sliced(m *profile.Module) []byte { return rewrite(m, true) }
-
-func rewrite(m *profile.Module, sliced bool) []byte {
+// Rewrite returns the module in the given form.
+func Rewrite(m *profile.Module, form Form) []byte {
 	first := uint64(len(m.Globals()))
 	added := addedGlobals{fuel: first, highWater: first + 1, top: first + 2, inputEnd: m.InputPtr + m.InputCap}
 	addedExports := exportEntry(nil, ExportFuel, added.fuel)
@@ -95,7 +99,7 @@ func rewrite(m *profile.Module, sliced bool) []byte {
 	types := m.Section(profile.SectionType)
 	exports := m.Section(profile.SectionExport)
 	var imports []byte
-	if sliced {
+	if form.Sliced {
 		const funcType = 0x60
 		types = extended(types, 1, []byte{funcType, 1, byte(profile.I64), 1, byte(profile.I64)})
 		imports = appendName(appendName([]byte{1}, ImportModule), ImportRefuel)
@@ -110,7 +114,7 @@ func rewrite(m *profile.Module, sliced bool) []byte {
 	b = section(b, profile.SectionMemory, m.Section(profile.SectionMemory))
 	b = section(b, profile.SectionGlobal, extended(m.Section(profile.SectionGlobal), addedCount, added.entries(m)))
 	b = section(b, profile.SectionExport, extended(exports, exportCount, addedExports))
-	b = section(b, profile.SectionCode, code(m, added, sliced))
+	b = section(b, profile.SectionCode, code(m, added, form))
 	return section(b, profile.SectionData, m.Section(profile.SectionData))
 }
 

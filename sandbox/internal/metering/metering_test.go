@@ -66,7 +66,7 @@ func FuzzInstrument(f *testing.F) {
 		if err != nil {
 			return
 		}
-		rewritten := Standalone(m)
+		rewritten := Rewrite(m, Form{})
 		if len(rewritten) <= len(m.Bytes())-len("lacre.module")-20 || len(States(m)) != 4 {
 			t.Fatalf("%d bytes became %d, state %v", len(m.Bytes()), len(rewritten), States(m))
 		}

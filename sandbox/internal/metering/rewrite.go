@@ -21,20 +21,20 @@ type rewriter struct {
 	out     []byte
 	globals addedGlobals
 	sliced  bool // whether the module imports ImportRefuel
-	stores  bool // whether the function has a store
+	tracks  bool // whether the function updates the high-water marks
 	// These are the indices of the locals added to the function. Some are temporaries for a store's address, end
 	// address and value. The others hold the high-water marks and the fuel counter while the function runs.
 	address, end, highWater, top, value32, value64, fuel uint64
 }
 
 // code returns the content of the code section, every function instrumented.
-func code(m *profile.Module, globals addedGlobals, sliced bool) []byte {
+func code(m *profile.Module, globals addedGlobals, form Form) []byte {
 	functions := m.Functions()
 	section := leb.AppendUnsigned(nil, uint64(len(functions)))
 	for i, f := range functions {
 		locals := uint64(len(f.Locals))
 		w := &rewriter{
-			globals: globals, sliced: sliced, stores: stores(m, i),
+			globals: globals, sliced: form.Sliced, tracks: !form.Untracked && stores(m, i),
 			address: locals, end: locals + 1, highWater: locals + 2, top: locals + 3, value32: locals + 4,
 			value64: locals + 5, fuel: locals + 6,
 		}
@@ -80,7 +80,7 @@ func (w *rewriter) body(m *profile.Module, index int) {
 	loops := 0
 	for in := range m.Instructions(index) {
 		switch {
-		case in.Op.Kind() == profile.Store:
+		case in.Op.Kind() == profile.Store && w.tracks:
 			w.track(in)
 		case in.Op == profile.OpCall || in.Op == profile.OpReturn:
 			w.save()
@@ -217,9 +217,9 @@ func (w *rewriter) keep(mark uint64, compare byte) {
 }
 
 // loadMarks loads the marks from their globals into locals, and saveMarks stores them back. Both do nothing for a
-// function without stores.
+// function that tracks no stores.
 func (w *rewriter) loadMarks() {
-	if !w.stores {
+	if !w.tracks {
 		return
 	}
 	w.move(profile.OpGlobalGet, w.globals.highWater, -w.globals.origin(), profile.OpLocalSet, w.highWater)
@@ -227,7 +227,7 @@ func (w *rewriter) loadMarks() {
 }
 
 func (w *rewriter) saveMarks() {
-	if !w.stores {
+	if !w.tracks {
 		return
 	}
 	w.move(profile.OpLocalGet, w.highWater, w.globals.origin(), profile.OpGlobalSet, w.globals.highWater)
