@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/reason"
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
 	"github.com/lacre-metrology/lacre/services/ingest/internal/schedule"
@@ -61,6 +62,26 @@ func TestAMeterIsBlamedForItsBacklog(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTheBacklogOfAnOutageIsNotBlamedOnAMeter(t *testing.T) {
+	simulate(t, 2, 1, cheap, func(t *testing.T, s *simulation) {
+		defer s.stop()
+		s.gateway.scheduler.MemoryLimit = 200 * schedule.Overhead
+		s.traffic(t, 20, 10*time.Second)
+		for _, e := range s.endorsers {
+			e.hanging.Store(true)
+		}
+		var last <-chan Answer
+		for range 200 {
+			last = s.submit("station", s.capture(0))
+			<-time.After(100 * time.Millisecond)
+		}
+		if a := <-last; reason.Of(a.Err) != reason.Overloaded {
+			t.Errorf("the backlog's last sample: %v", a.Err)
+		}
+		s.checkBlame(t)
+	})
 }
 
 // The endorsers pause once, for example for another module's run, and count that time as computing.
