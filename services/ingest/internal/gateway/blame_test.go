@@ -67,7 +67,7 @@ func TestAMeterIsBlamedForItsBacklog(t *testing.T) {
 func TestTheBacklogOfAnOutageIsNotBlamedOnAMeter(t *testing.T) {
 	simulate(t, 2, 1, cheap, func(t *testing.T, s *simulation) {
 		defer s.stop()
-		s.gateway.scheduler.MemoryLimit = 200 * schedule.Overhead
+		s.gateway.scheduler.MemoryLimit = 90 * schedule.Overhead // the meter has its share after 4 s
 		s.traffic(t, 20, 10*time.Second)
 		for _, e := range s.endorsers {
 			e.hanging.Store(true)
