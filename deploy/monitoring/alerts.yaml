@@ -244,19 +244,19 @@ groups:
         labels: {severity: info}
         annotations:
           summary: The TLS certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
-          runbook: deploy.md#certificates
+          runbook: certificates.md
       - alert: LacreCertificateExpiresIn7Days
         expr: lacre_tls_certificate_not_after_seconds - time() < 7 * 86400 and lacre_tls_certificate_not_after_seconds - time() >= 86400
         labels: {severity: warning}
         annotations:
           summary: The TLS certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
-          runbook: deploy.md#certificates
+          runbook: certificates.md
       - alert: LacreCertificateExpired
         expr: lacre_tls_certificate_not_after_seconds - time() < 86400
         labels: {severity: critical}
         annotations:
           summary: The TLS certificate of {{ $labels.instance }} expires within a day, or has expired. Nodes continue; third-party TLS clients reject it.
-          runbook: deploy.md#certificates
+          runbook: certificates.md
       - alert: LacreBackupIsOld
         expr: time() - lacre_backup_time_seconds > 36 * 3600 or lacre_backup_time_seconds == 0
         for: 1h

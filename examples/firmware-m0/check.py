@@ -20,7 +20,7 @@ import unit
 from rig import HERE, METER, METER_DIRECTORY, TRUST, Rig, intact, require, run, with_checksum, without_checksum
 
 SOURCE = HERE.parent.parent
-TUTORIAL = SOURCE / "docs/tutorials/your-own-meter.md"
+TUTORIAL = SOURCE / "docs/tutorials/firmware.md"
 RECORDING = SOURCE / "meter/testdata/example.csv"
 FLASH = Path("unit/flash.bin")
 SLOTS = 32

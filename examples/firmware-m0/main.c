@@ -1,6 +1,6 @@
 /*
  * A sensor unit on a Cortex-M0. It records two loops, signs the recording, keeps the sample in flash, and sends it to
- * examples/relay until it is certified. docs/tutorials/your-own-meter.md explains how to boot it in QEMU.
+ * examples/relay until it is certified. docs/tutorials/firmware.md explains how to boot it in QEMU.
  *
  * After a reset it signs nothing until the relay has answered two questions. The position shows whether the flash is
  * an old copy (F13). The head has a block and the time, which this board loses with its power.

@@ -113,6 +113,6 @@ func (e expiry) warnOnce(ctx context.Context, notAfter time.Time, log *slog.Logg
 		level = slog.LevelError
 	}
 	log.Log(ctx, level, text, "not_after", notAfter.UTC(), "days", int(left.Hours()/24), "runbook",
-		"docs/operate/deploy.md#certificates")
+		"docs/operate/certificates.md")
 	return now
 }

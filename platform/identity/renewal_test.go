@@ -101,7 +101,7 @@ func TestExpiryIsSaidInTime(t *testing.T) {
 		}{{day, "level=WARN"}, {23 * day, "level=WARN"}, {6 * day, "level=ERROR"}, {day, "has expired"}} {
 			pass(step.after)
 			if got := said.take(); strings.Count(got, "\n") != 1 || !strings.Contains(got, step.says) ||
-				!strings.Contains(got, "deploy.md#certificates") {
+				!strings.Contains(got, "certificates.md") {
 				t.Fatalf("%s before the end: %q, want one line with %q", time.Until(node.NotAfter()), got, step.says)
 			}
 		}

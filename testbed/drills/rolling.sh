@@ -2,7 +2,7 @@
 # Tests maintenance of a running network under continuous traffic. Its nine processes are upgraded one at a time from
 # older binaries and restarted one at a time. Every certificate then expires, and two nodes get a new TLS key. No
 # submission may fail: each vehicle must get its receipt, although the meter may have to resend. On failure, the
-# script prints the failing line. See docs/operate/change.md and docs/operate/deploy.md#certificates.
+# script prints the failing line. See docs/operate/change.md and docs/operate/certificates.md.
 #
 #   testbed/drills/rolling.sh DIR [OLD]    # directories of the binaries; OLD is upgraded from. Needs openssl
 set -euo pipefail

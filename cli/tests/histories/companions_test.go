@@ -59,7 +59,7 @@ func (n *network) planCompanions(seed uint64) (observerFlag string) {
 	}
 	n.companions = companions{
 		site: &companion{name: "site", unit: "lacre-public@site", program: "lacre-public", folder: "nodes/site",
-			page: "deploy.md", heading: "Run the web site"},
+			page: "web-site.md", heading: "Run the web site"},
 		mirror: &companion{name: "mirror", unit: "lacre-mirror", program: "lacre-mirror", folder: "nodes/mirror",
 			page: "mirror.md", heading: "Run it as a service"},
 		feeder: &companion{name: "feeder", unit: "lacre-feeder", program: "lacre witness feed", folder: "feeder",
