@@ -3,7 +3,7 @@
 #
 # On a page, a `text` block shows the output of the `sh` block before it, as it appears at a terminal. The block may
 # leave out lines, and "..." stands for any text within a line. The amount of white space does not matter. Nor do the
-# values that differ in every run: times, digests, fingerprints and loopback ports.
+# values that differ in every run: dates, times, digests, fingerprints, notice codes and loopback ports.
 
 # at_terminal COMMAND...: runs the command at a pseudo-terminal, where lacre prints a summary instead of its report.
 # The standard input is typed at that terminal.
@@ -18,9 +18,11 @@ at_terminal() {
 comparable() {
   sed -E 's/[[:space:]]+/ /g; s/^ //; s/ $//
     s/[0-9]{4}-[0-9]{2}-[0-9]{2}/DATE/g
+    s/[0-9]{1,2} (Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)[a-z]* [0-9]{4}/DATE/g
     s/[0-9]{2}:[0-9]{2}(:[0-9]{2}(\.[0-9]+)?)?/TIME/g
     s/\b[0-9a-f]{12,}\b/DIGEST/g
     s/([0-9]{5} ){7}[0-9]{5}/FINGERPRINT/g
+    s/\b([0-9A-Z]{4}-){3}[0-9A-Z]{4}\b/CODE/g
     s/127\.0\.0\.1:[0-9]+/ADDRESS/g'
 }
 
