@@ -58,7 +58,6 @@ type demo struct {
 	Options
 	network *devnet.Network
 	trust   *trust.Bundle
-	config  *recordv1.NetworkConfig
 	meters  []*sensor
 	failed  []string // the checks that failed
 
@@ -98,14 +97,15 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	defer disconnect()
-	if d.config, err = d.fetchConfig(ctx); err != nil {
+	config, err := d.network.FetchConfig(ctx)
+	if err != nil {
 		return err
 	}
 	d.brief("network    %d nodes of %d organisations run a shared ledger on this machine, ordered by %s",
 		len(d.network.Nodes), 4, d.network.Ordering.Title())
 	d.detail("network    %s: %d nodes of %d organisations ready after %s, ordered by %s, record version %d",
 		d.network.Name, len(d.network.Nodes), 4, since(started), d.network.Ordering.Title(),
-		d.config.GetRecordVersion())
+		config.GetRecordVersion())
 	return d.network.WithSite(ctx, d.Log, func(ctx context.Context, site string) error {
 		d.say("web site   %s", site)
 		if err := d.run(ctx, started); err != nil || !o.Stay {

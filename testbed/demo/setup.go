@@ -7,27 +7,20 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/energy"
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
-	"github.com/lacre-metrology/lacre/core/governance"
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
-	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
 // required is how many of the endorsing organisations must compute the same result.
 const required = 2
 
-// fetchConfig returns the newest of the network configurations that a replica proves.
-func (d *demo) fetchConfig(ctx context.Context) (*recordv1.NetworkConfig, error) {
-	proven, err := change.Fetch(ctx, d.ledger)
-	if err != nil {
-		return nil, err
-	}
-	history, err := governance.Verify(proven, d.trust)
-	if err != nil {
-		return nil, err
-	}
-	return history.Configurations[len(history.Configurations)-1].Message, nil
+// tableID names the national table that applies to the speeding car.
+const tableID = "demo"
+
+// recordTable records the example table. It is the first step, so that the others run until the table takes effect.
+func (d *demo) recordTable(ctx context.Context) (err error) {
+	d.tableFrom, err = d.network.RecordExampleTable(ctx, d.approvals, tableID)
+	return err
 }
 
 // approve records the notified body's approvals of both instruments' modules, each under a policy that requires two of

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -18,34 +19,75 @@ const (
 	OwnMeter  = "my-meter" // reserved for a developer's samples
 )
 
+// RoadTable is the national table that PrepareWithTable applies to RoadMeter.
+const RoadTable = "dev"
+
 // Prepare makes a network ready for measurements: it approves and installs the built-in module, and registers two
 // meters. It does not change what is already on the ledger or in the directory, so a network that has approved an
 // older version keeps it.
 func (n *Network) Prepare(ctx context.Context) error {
+	return n.withApprovals(func(client approvalv1.ApprovalServiceClient) error {
+		if err := n.deployDefault(ctx, client); err != nil {
+			return err
+		}
+		if err := n.AddMeter(ctx, client, RoadMeter, statement.Ed25519); err != nil {
+			return err
+		}
+		return n.AddMeter(ctx, client, OwnMeter, statement.Ed25519)
+	})
+}
+
+// PrepareWithTable is like Prepare, but registers RoadMeter under an example national table, so that its measurements
+// have considered values. It waits until the table takes effect, and first calls waiting with the remaining time. If
+// RoadMeter is already registered, it records no table and does not wait.
+func (n *Network) PrepareWithTable(ctx context.Context, waiting func(time.Duration)) error {
+	err := n.withApprovals(func(client approvalv1.ApprovalServiceClient) error {
+		place, err := statement.PlaceOf(ctx, client, record.SubjectMeter(RoadMeter))
+		if err != nil || place.Sequence > 1 {
+			return err
+		}
+		from, err := n.RecordExampleTable(ctx, client, RoadTable)
+		if err != nil {
+			return err
+		}
+		waiting(time.Until(from))
+		if err := n.deployDefault(ctx, client); err != nil {
+			return err
+		}
+		// Register the meter after the wait. An interrupted start then leaves no meter whose table is not yet in force.
+		if err := Pause(ctx, time.Until(from)); err != nil {
+			return err
+		}
+		return n.AddMeter(ctx, client, RoadMeter, statement.Ed25519,
+			func(m *statement.Meter) { m.NationalTable = RoadTable })
+	})
+	if err != nil {
+		return err
+	}
+	return n.Prepare(ctx)
+}
+
+// withApprovals calls f with a client of the approval service.
+func (n *Network) withApprovals(f func(approvalv1.ApprovalServiceClient) error) error {
 	connection, err := n.Dial(Approval, nil)
 	if err != nil {
 		return err
 	}
 	defer connection.Close() //nolint:errcheck // everything was answered.
-	client := approvalv1.NewApprovalServiceClient(connection)
+	return f(approvalv1.NewApprovalServiceClient(connection))
+}
+
+// deployDefault approves the default module unless a version of it is approved, and installs it at all endorsers.
+func (n *Network) deployDefault(ctx context.Context, client approvalv1.ApprovalServiceClient) error {
 	approved, err := approvedDefault(ctx, client)
 	if err != nil {
 		return err
 	}
-	if approved == nil {
-		_, _, err = n.ApproveModule(ctx, client, instrument.Default(), 2)
-	} else {
-		err = n.installLacking(ctx, approved)
+	if approved != nil {
+		return n.installLacking(ctx, approved)
 	}
-	if err != nil {
-		return err
-	}
-	for _, id := range []string{RoadMeter, OwnMeter} {
-		if err := n.AddMeter(ctx, client, id, statement.Ed25519); err != nil {
-			return err
-		}
-	}
-	return nil
+	_, _, err = n.ApproveModule(ctx, client, instrument.Default(), 2)
+	return err
 }
 
 // approvedDefault returns the newest version of the default module that the network has approved, or nil.

@@ -77,9 +77,16 @@ func flush(ctx context.Context, m *meter.Meter) error {
 // of measurements also see refusals.
 const faultyEach = 10
 
-// recording returns a simulated recording with a random value in the instrument's range.
+// firstSeed determines the first faultyEach vehicles.
+const firstSeed = 1
+
+// recording returns a simulated recording with a random value in the instrument's range. The first vehicles are the
+// same in every network, because the module may refuse a random one, and the manual shows their values.
 func recording(i *instrument.Instrument, c instrument.Conditions, counter uint64) ([][]int16, error) {
 	rng := instrument.NewRand(rand.Uint64(), 0) //nolint:gosec // simulated traffic.
+	if counter <= faultyEach {
+		rng = instrument.NewRand(firstSeed, counter)
+	}
 	s := i.Simulator
 	c.Varied = s.Least + (s.Most-s.Least)*rng.Float64()
 	if counter%faultyEach == 0 && len(s.Faults) > 0 {

@@ -45,6 +45,11 @@ approved and installed, simulated vehicles pass the meter "` + devnet.RoadMeter 
 and the meter "` + devnet.OwnMeter + `" is registered for your own samples. One vehicle in ten
 produces bad signals, so you also see refusals.
 
+An example national table gives each vehicle a considered value, the value that
+a fine would be based on. The first start waits ten seconds, because a table
+cannot take effect sooner. With --every 0, it records no table and does not
+wait. A later start never changes the table of a meter that is registered.
+
 With --processes, each node runs as a separate process, which "lacre dev kill"
 kills and "lacre dev start" starts again. A node that exits stays down. Its log
 is processes/NODE.log in the network's directory. All nodes stop with this
@@ -98,18 +103,26 @@ func runDev(ctx context.Context, a *base.App, d *dev, engine *notation.Engine) e
 	a.Say("starting %d nodes and the web site; this takes a few seconds", len(network.Nodes))
 	use := func(ctx context.Context, site string) error {
 		ready := func() error {
+			vehicle := firstVehicle(ctx, network, d)
 			if a.Brief() {
-				return printDevSummary(a, network, d, created, site)
+				return printDevSummary(a, network, d, created, site, vehicle)
 			}
-			return printNetwork(a, network, d, created, site)
+			return printNetwork(a, network, d, created, site, vehicle)
+		}
+		if d.traffic() {
+			err := network.PrepareWithTable(ctx, func(wait time.Duration) {
+				a.Say("waiting %s until an example national table takes effect; only this start waits",
+					wait.Round(time.Second))
+			})
+			if err != nil {
+				return err
+			}
+			return network.Drive(ctx, devnet.RoadMeter, d.every, ready,
+				func(err error) { a.Say("meter %s: %v", devnet.RoadMeter, err) })
 		}
 		if d.ready {
 			if err := network.Prepare(ctx); err != nil {
 				return err
-			}
-			if d.every > 0 {
-				return network.Drive(ctx, devnet.RoadMeter, d.every, ready,
-					func(err error) { a.Say("meter %s: %v", devnet.RoadMeter, err) })
 			}
 		}
 		if err := ready(); err != nil {
@@ -131,6 +144,9 @@ func runDev(ctx context.Context, a *base.App, d *dev, engine *notation.Engine) e
 	a.Say("stopped; \"%s\" continues the network", d.commandLine())
 	return nil
 }
+
+// traffic reports whether vehicles pass the meter devnet.RoadMeter.
+func (d *dev) traffic() bool { return d.ready && d.every > 0 }
 
 // commandLine returns the command that runs the same network in the same way.
 func (d *dev) commandLine() string {
@@ -167,7 +183,7 @@ func devMeters(n *devnet.Network) []devMeter {
 }
 
 // printNetwork prints the nodes' addresses and the commands to try.
-func printNetwork(a *base.App, n *devnet.Network, d *dev, created bool, site string) error {
+func printNetwork(a *base.App, n *devnet.Network, d *dev, created bool, site, vehicle string) error {
 	bundle, err := change.ReadTrust(n.TrustPath())
 	if err != nil {
 		return err
@@ -221,6 +237,9 @@ func printNetwork(a *base.App, n *devnet.Network, d *dev, created bool, site str
 		"         --authorities %s\n", shell.Path(n.AuthoritiesPath()))
 	for _, m := range meters {
 		escape.Fprintf(&b, "meter    %s, keys in %s\n", m.ID, m.Dir)
+	}
+	if vehicle != "" {
+		escape.Fprintf(&b, "vehicle  %s\n", vehicle)
 	}
 	escape.Fprintf(&b, "web site %s is the public site: open it in a browser\n"+
 		"         and enter a notice code, as printed by \"lacre receipt code\"\n", site)

@@ -13,7 +13,7 @@ import (
 )
 
 // printDevSummary prints the short form of printNetwork.
-func printDevSummary(a *base.App, n *devnet.Network, d *dev, created bool, site string) error {
+func printDevSummary(a *base.App, n *devnet.Network, d *dev, created bool, site, vehicle string) error {
 	prepared := slices.ContainsFunc(devMeters(n), func(m devMeter) bool { return m.ID == devnet.OwnMeter })
 	s := base.Summary{
 		Tone:     screen.Good,
@@ -22,6 +22,9 @@ func printDevSummary(a *base.App, n *devnet.Network, d *dev, created bool, site 
 	}
 	if created {
 		s.Verdict = fmt.Sprintf("Ready: a new network of %d nodes is running. Ctrl-C stops it.", len(n.Nodes))
+	}
+	if vehicle != "" {
+		s.Add("Vehicle", vehicle)
 	}
 	s.Add("Web site", site+" looks up a receipt's code")
 	if !d.ready {
@@ -35,8 +38,7 @@ func printDevSummary(a *base.App, n *devnet.Network, d *dev, created bool, site 
 		return err
 	}
 	const heading = "Try in another terminal (--details has addresses, keys and more commands):"
-	traffic := d.ready && d.every > 0
-	text := heading + "\n  " + strings.Join(firstCommands(n, prepared, traffic), "\n  ") + "\n"
+	text := heading + "\n  " + strings.Join(firstCommands(n, prepared, d.traffic()), "\n  ") + "\n"
 	if d.processes {
 		text += processCommands(n)
 	}
