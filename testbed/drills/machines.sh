@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Turns four empty machines into a network, measures, and survives the loss of one machine with its disk. The script
-# takes its commands from docs/operate/deploy.md and change.md, and only adds the copying of files between machines. A
-# machine is a set of namespaces with a separate systemd (machine.bash), connected to the others by a
-# bridge in another namespace. Needs root, loop devices, systemd, util-linux, e2fsprogs, iproute2 and dpkg. It does
-# not change the host, and removes everything at the end.
+# takes its commands from docs/operate/deploy.md and change.md, and only adds the copying of files between machines. It
+# checks the output that deploy.md shows. A machine is a set of namespaces with a separate systemd (machine.bash),
+# connected to the others by a bridge in another namespace. Needs root, loop devices, systemd, util-linux, e2fsprogs,
+# iproute2 and dpkg. It does not change the host, and removes everything at the end.
 #
 #   testbed/drills/machines.sh DIR    # DIR holds the .deb (make packages)
 set -euo pipefail
@@ -37,6 +37,8 @@ trap finish EXIT
 trap 'exit 130' INT TERM
 . "$here/machine.bash"
 . "$here/media.bash"
+# shellcheck source=docs/tutorials/output.bash
+. "$here/../../docs/tutorials/output.bash"
 
 # The switch: a bridge in a separate network namespace.
 unshare --net sleep infinity &
@@ -63,21 +65,37 @@ new_machine() { # new_machine ORGANISATION: boots a machine, connects it, and gi
   on "$1" sh -c 'umask 077; echo "what an officer types" >/run/passphrase; mkdir -p /media/a /media/b /mnt/shared'
 }
 
-block() { # block HEADING N: the Nth sh block of the pages directly below a heading
-  awk -v heading="$1" -v n="$2" '
-    /^```/ { code = !code; sh = code && $0 == "```sh"; if (sh && found) seen++; next }
+block() { # block HEADING N [LANGUAGE]: the Nth block of the pages directly below a heading; by default, of sh
+  awk -v heading="$1" -v n="$2" -v language="${3:-sh}" '
+    /^```/ { code = !code; wanted = code && $0 == "```" language; if (wanted && found) seen++; next }
     /^#/ && !code { sub(/^#+ /, ""); found = ($0 == heading) }
-    sh && found && seen == n { print; any = 1 }
-    END { if (!any) { print "no page has a block " n " below " heading > "/dev/stderr"; exit 1 } }' "${pages[@]}"
+    wanted && found && seen == n { print; any = 1 }
+    END { if (!any) { print "no page has a " language " block " n " below " heading > "/dev/stderr"; exit 1 } }' "${pages[@]}"
 }
-run() { # run ORGANISATION HEADING N [EXIT CODE]: runs the lines of a block that apply to the organisation
-  local text code=0
+# run ORGANISATION HEADING N [EXIT CODE]: runs the lines of a block that apply to the organisation. They run at a
+# terminal while $terminal is set, and otherwise read $typed.
+run() {
+  local text code=0 shell=(bash -euo pipefail -c)
   text=$(block "$2" "$3" | sed -n "${line:-}p" | sed -E "/# at the /{/# at the ($1|others)\$/!d}")
   [ -n "$text" ] || return 0
+  if [ -n "${terminal:-}" ]; then
+    shell+=("$(declare -f at_terminal)"'; at_terminal "$@" </dev/null' - "${shell[@]}")
+  fi
   on "$1" env ORG="$1" ID="${id:-}" DIGEST="${digest:-}" \
     FINGERPRINT="${fingerprint:-}" LACRE_PASSPHRASE_FILE=/run/passphrase \
-    bash -euo pipefail -c "$text" <<<"${typed:-}" >"$work/said-$1" 2>&1 || code=$?
+    "${shell[@]}" "$text" <<<"${typed:-}" >"$work/said-$1" 2>&1 || code=$?
   [ "$code" -eq "${4:-0}" ] || { echo "at the $1:" "$text" >&2; cat "$work/said-$1" >&2; return 1; }
+}
+compared=0
+saw() { # saw ORGANISATION HEADING N: the organisation's last output has the lines of the Nth text block
+  local shown
+  shown=$(block "$2" "$3" text)
+  shows "$(<"$work/said-$1")" <<<"$shown"
+  compared=$((compared + 1))
+}
+follow() { # follow ORGANISATION HEADING N [EXIT CODE]: runs the Nth sh block, and compares the Nth text block
+  run "$@"
+  saw "$1" "$2" "$3"
 }
 read_out() { digest=$(sed -n 's/^digest *\([0-9a-f]\{64\}\).*/\1/p' "$work/said-$1" | tail -n 1); } # what one machine printed, for all
 everywhere() { for o in "${organisations[@]}"; do run "$o" "$@"; done; }
@@ -105,10 +123,12 @@ for o in "${organisations[@]}"; do
 done
 
 say "2. programs"
+terminal=yes # deploy.md shows what an operator sees
 [ "$(block 'Install the programs' 1)" = "make packages" ] # which made what is in DIR
 cp "$dist"/lacre_*_"$(dpkg --print-architecture)".deb "$work/lacre_built.deb"
 for o in "${organisations[@]}"; do carry . "$o" lacre_built.deb; done
 at_once 'Install the programs' 2
+saw authority 'Install the programs' 1
 
 say "3. founding"
 share() { # does the work of a tool that synchronises the shared folder
@@ -116,24 +136,30 @@ share() { # does the work of a tool that synchronises the shared folder
   for o in "${organisations[@]}"; do on "$o" tar -C /mnt -cf - shared | tar -C "$work" -xf -; done
   for o in "${organisations[@]}"; do tar -C "$work" -cf - shared | on "$o" tar -C /mnt -xf -; done
 }
-run authority 'What you need' 1
+follow authority 'What you need' 1
 everywhere '1. Each organisation generates its keys' 1
+saw institute '1. Each organisation generates its keys' 1
 share
-run authority '2. One organisation drafts' 1 2
+follow authority '2. One organisation drafts' 1 2
 fingerprint=$(sed -n 's/^fingerprint //p' "$work/said-authority")
 share
 for o in institute operator university; do run "$o" '3. The others sign' 1 2; done
+saw institute '3. The others sign' 1
 for o in "${organisations[@]}"; do # the authority is the first
   share
   run "$o" '4. The drafter signs, and each organisation sets up its nodes' 1
 done
+saw university '4. The drafter signs, and each organisation sets up its nodes' 1
 id=$(awk '$1 == "id" {print $2; exit}' "$work/said-authority")
 at_once '5. Each organisation starts its nodes' 1
+at_once '5. Each organisation starts its nodes' 2
+saw authority '5. Each organisation starts its nodes' 1
 for o in "${organisations[@]}"; do
   blank_medium /media/a on "$o"
   blank_medium /media/b on "$o"
   run "$o" '6. Lock the root key away' 1
 done
+saw institute '6. Lock the root key away' 1
 mkdir "$work/safes"
 for o in "${organisations[@]}"; do # one stick of each goes to a safe, the other one is mounted when it is needed
   on "$o" tar -C /media/a -cf - . >"$work/safes/$o.tar"
@@ -141,17 +167,37 @@ for o in "${organisations[@]}"; do # one stick of each goes to a safe, the other
 done
 
 say "4. measuring"
-run authority 'Take the first measurement' 1
+follow authority '7. Approve the module' 1
 read_out authority
-run authority 'Take the first measurement' 2
-run operator 'Take the first measurement' 3
+follow authority '7. Approve the module' 2
+follow operator '7. Approve the module' 3
+
+block '8. Publish a national table' 1 json | on authority tee trial.json >/dev/null
+follow authority '8. Publish a national table' 1
+table_begins=$(date -d "$(sed -n 's/^table .* valid from //p' "$work/said-authority")" +%s)
+read_out authority
+follow authority '8. Publish a national table' 2
+
+follow operator '9. Register a meter' 1
 read_out operator
 carry operator authority north.json
-run authority 'Take the first measurement' 4
-run operator 'Take the first measurement' 5
+follow authority '9. Register a meter' 2
+
+soon exceeds "$table_begins" date +%s
+follow operator '10. Measure and verify' 1
+follow university '10. Measure and verify' 2
+cat "$work/said-university"
+everywhere '10. Measure and verify' 3
+saw university '10. Measure and verify' 3
+cat "$work/said-university"
+[ "$compared" -eq "$(grep -c '^```text$' "${pages[0]}")" ] # no output on the page is left unchecked
+terminal=
+
+# The meter's own copy of the receipt is genuine too. Without the files beside it, it gives no value to use.
+on operator cp /var/lib/lacre/meters/north/outbox/receipts/00000000000000000005.receipt receipt
 carry operator university receipt
-everywhere 'Take the first measurement' 6
-grep -v '^ok ' "$work/said-university"
+on university lacre receipt verify receipt --trust /var/lib/lacre/trust >"$work/said"
+grep -F 'no value to use' "$work/said"
 
 . "$here/restore.bash"
 

@@ -64,7 +64,7 @@ func (n *network) found(h history) {
 	observer := n.planCompanions(h.seed)
 	follow := func(heading string) {
 		n.open("deploy.md", heading, all, "/mnt/shared", shared, " --encrypt", "", "$FINGERPRINT", fingerprint,
-			"inspection.pub", n.dir+"/inspection.pub --ordering "+h.ordering+observer).rest()
+			"inspection.pub", n.dir+"/inspection.pub --ordering "+h.ordering+observer).block()
 	}
 	follow("1. Each organisation generates its keys")
 	follow("2. One organisation drafts")
