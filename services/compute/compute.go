@@ -91,7 +91,7 @@ const (
 	// maxStreams limits the concurrent batches of one gateway. Together with maxMessageBytes, it limits the memory
 	// that a gateway can occupy.
 	maxStreams = 32
-	// crossCheckWait is how long a batch waits for the interpreter to repeat one result. The interpreter is about sixty
+	// crossCheckWait is how long a batch waits for the interpreter to repeat one result. The interpreter is many
 	// times slower than compiled code, so it may need seconds for a heavy module.
 	crossCheckWait = 100 * time.Millisecond
 	// closeWait is how long a stopping endorser waits for the sandbox.
