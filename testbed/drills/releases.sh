@@ -2,7 +2,7 @@
 # Upgrades a network of record version 5 with two notified bodies to version 6, while a meter of each release measures.
 # It then uses everything that version 6 adds, and gives the affected measurements to each release's verifier
 # (verdicts.py). The first release founds the network, because a meter must know the founding version.
-# See docs/operate/upgrade.md.
+# See docs/compatibility.md.
 #
 #   testbed/drills/releases.sh NEW FIRST SECOND THIRD [LATER...]    # directories of binaries, oldest release first
 #

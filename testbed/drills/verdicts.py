@@ -77,7 +77,7 @@ def main() -> None:
             verify("new", own, {given.outcome})
         verify(build, receipt, allowed)
         if build == "first" and given.later_signer:
-            # A known exception of docs/operate/upgrade.md: no form of this bundle suits all three releases.
+            # A known exception of docs/compatibility.md: no form of this bundle suits all three releases.
             verify(build, newest, {"forged"})
             verify("new", own, {"contested"})  # each such meter was suspended, and this bundle has no corrections
             allowed = {"uncheckable"}
