@@ -22,11 +22,16 @@ dev=       # the process id of "lacre dev"
 dev_job=   # the child of this script that ends with it
 step_line= # the line of the page at which the running block begins
 
+# The commands' output collects in commands.out. show_output prints the part that it has not printed yet.
+: >"$work/commands.out"
+exec 5<"$work/commands.out"
+show_output() { cat <&5; }
+
 exec 3>&1 4>&2
 finish() {
   status=$?
   exec >&3 2>&4 # a command may have failed while the output was redirected
-  cat "$work/commands.out" || true
+  show_output || true
   stop_network || [ "$status" -ne 0 ] || status=1
   if [ "$status" -eq 0 ]; then
     rm -rf "$work"
@@ -128,6 +133,7 @@ script_of "$page" >"$work/commands.sh"
 # shellcheck source=/dev/null
 . "$work/commands.sh" </dev/null >>"$work/commands.out" 2>&1
 step_line=
+show_output
 
 # Check the output that the page promises in its prose. A page may promise nothing there.
 # shellcheck disable=SC2016 # the backquotes are Markdown.
