@@ -1,59 +1,33 @@
 #!/usr/bin/env bash
-# Runs every command of docs/tutorials/your-own-meter.md unchanged against a private network. The meters in Go, Python
-# and C measure, lose their outboxes, and continue. It then follows examples/scale-rs/README.md. It needs the tools that
-# the pages list, and stops at the first failing command.
+# Runs every command of docs/tutorials/your-own-meter.md unchanged against a private network, and checks the output that
+# the page shows. The meters in Go, Python and C measure, lose their outboxes, and continue. It then follows
+# examples/scale-rs/README.md. It needs the tools that the pages list, and stops at the first failing command.
 #
 #   examples/check.sh [directory of the programs, default bin]
+#
+# shellcheck disable=SC2094 # "line" is a FIFO, which connects the end of a pipeline to its beginning.
 set -euo pipefail
 
-bin=$(realpath "${1:-bin}")
-src=$(realpath "$(dirname "$0")/..")
-page=$src/docs/tutorials/your-own-meter.md
-. "$src/testbed/drills/soon.bash"
-work=$(mktemp -d)
-export src PATH=$bin:$PATH
-mkdir "$work/my meters" # a name with a space, to test quoting
-cd "$work/my meters"
-dev=
+tutorial=your-own-meter
+folder="my meters" # a name with a space, to test quoting
+# shellcheck source=docs/tutorials/page.bash
+. "$(dirname "$0")/../docs/tutorials/page.bash" "${1:-bin}/lacre"
+: "${network_id:?}" "${gateway:?}" "${spki:?}" # set where the page starts the network
 
-finish() {
-  status=$?
-  if [ -n "$dev" ] && kill -INT "$dev" 2>/dev/null; then # only what this script started
-    wait "$dev" || { echo "the network did not stop cleanly" >&2; [ "$status" -ne 0 ] || status=1; }
-  fi
-  if [ "$status" -eq 0 ]; then
-    rm -rf "$work"
-    echo "all checks passed"
-  else
-    echo "FAILED (exit $status); everything is kept in $work" >&2
-    tail -n 20 dev.log >&2 || true
-  fi
-  exit "$status"
-}
-trap finish EXIT
-
-lacre dev --ready --every 0 >dev.out 2>dev.log &
-dev=$!
-dev_ready "$dev" dev.out
-set -a # the lines that the page tells the reader to paste
-. <(grep -E '^  (network_id|gateway|spki)=' dev.out)
-set +a
-
-follow() { # follow PAGE: runs its commands
-  awk '/^```sh$/ {on = 1; next} /^```$/ {on = 0} on' "$1" >commands.sh
-  bash -euo pipefail -c 'trap "echo \"FAILED: \$BASH_COMMAND\" >&2" ERR; . ./commands.sh' 2>&1 | tee commands.out
-}
-follow "$page"
+# The page's Go code consists of lines of the example, in the same order.
+shows "$(<"$src/examples/meter-go/main.go")" < <(awk '/^```/ {on = $0 == "```go"; next} on' "$page")
 
 # Each meter delivered twice, the second time without its outbox, and the vectors pass.
 for said in 'sample 1 is certified' 'sample 2 is certified'; do
-  [ "$(grep -c "$said" commands.out)" -eq 3 ] || { echo "want three times: $said" >&2; exit 1; }
+  [ "$(grep -c "$said" "$work/commands.out")" -eq 3 ] || fail "want three times: $said"
 done
-[ "$(grep -c ' 72\.00. ± ' commands.out)" -eq 3 ] || { echo "want 72 km/h from each" >&2; exit 1; }
-grep -q '^ok: 5 samples' commands.out
-grep -q '^the gateway took the heartbeat' commands.out
-grep -q '^meter: sent a heartbeat' commands.out
-if grep '^relay:' commands.out >&2; then exit 1; fi # it reports what it could not deliver, and continues
+for meter in go-meter py-meter c-meter; do
+  lacre meter measurements "$meter" >measurements.out
+  [ "$(grep -c ' 72\.00. ± ' measurements.out)" -eq 2 ] || fail "want 72 km/h twice from $meter"
+done
+lacre meter conformance answer.json --vectors >conformance.out
+grep -q '^ok: 5 samples' conformance.out
+if grep '^relay:' "$work/commands.out" >&2; then exit 1; fi # it reports what it could not deliver, and continues
 
 # The Python meter reconnects and backs off.
 PYTHONPATH=stubs /usr/bin/python3 -B "$src/examples/meter-py/test_retries.py"
@@ -119,10 +93,12 @@ needs=$(nm -u lacre_line.o lacre_meter.o sha256.o |
 
 # The scale in Rust gives the same weight through every meter, and Python recomputes it.
 rs=$src/examples/scale-rs
-follow "$rs/README.md"
-[ "$(grep -c ' 11999\.998 ± ' commands.out)" -eq 4 ] || { echo "want 11999.998 kg from each" >&2; exit 1; }
-grep 'temperature *52\.397 °C' commands.out
-grep 'level *100\.660 dB' commands.out
+script_of "$rs/README.md" >scale.sh
+# shellcheck source=/dev/null
+. ./scale.sh 2>&1 </dev/null | tee scale.out
+[ "$(grep -c ' 11999\.998 ± ' scale.out)" -eq 4 ] || { echo "want 11999.998 kg from each" >&2; exit 1; }
+grep 'temperature *52\.397 °C' scale.out
+grep 'level *100\.660 dB' scale.out
 lacre bundle get scale 1 --module scale.wasm --out scale.bundle
 /usr/bin/python3 -B "$src/examples/verify-py/verify.py" scale.bundle --trust .lacre/dev/trust | grep '^verified *re-execution'
 refuses() { # refuses CODE SED-SCRIPT
@@ -130,9 +106,12 @@ refuses() { # refuses CODE SED-SCRIPT
   { lacre module run scale.wasm --schema "$rs/scale.json" --recording changed.csv --rate 1000 --scale 1 --wide \
     --parameter "grams_per_count=1 g" --parameter "uncertainty=1 g" || true; } | grep "^changed.csv: .*$1"
 }
-refuses MOVING '$s/.*/0,0/'
-refuses OVERLOAD '$s/.*/8388607,0/'
-refuses MALFORMED_INPUT '4,$d'
+# shellcheck disable=SC2016 # the dollar signs are sed's.
+{
+  refuses MOVING '$s/.*/0,0/'
+  refuses OVERLOAD '$s/.*/8388607,0/'
+  refuses MALFORMED_INPUT '4,$d'
+}
 
 # The thermometer refuses a NaN.
 printf 'divider\n-5\n-5\n' >negative.csv
