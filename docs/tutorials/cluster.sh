@@ -5,6 +5,7 @@
 #   docs/tutorials/cluster.sh [path of the lacre binary, default bin/lacre]
 set -euo pipefail
 
+network_at_terminal=yes
 # shellcheck source=docs/tutorials/page.bash
 . "$(dirname "$0")/page.bash"
 
