@@ -1,13 +1,18 @@
 #!/usr/bin/env bash
-# Runs the commands of notified-body.md in order, from an empty network to a bundle that a court can check. It stops
-# at the first failing command and prints its line. It also fails if an attack succeeds.
+# Runs a notified body's year on the command line, from an empty network to a bundle that a court can check. It stops
+# at the first failing command and prints its line. It also fails if an attack succeeds, or if a command does not print
+# what notified-body.md shows. TestOfficeTutorial in interop/browser follows that page's steps in a browser.
 #
 #   docs/tutorials/notified-body.sh [path of the lacre binary, default bin/lacre]
 set -euo pipefail
 
 lacre=$(realpath "${1:-bin/lacre}")
 tables=$(realpath "$(dirname "$0")/../../examples/tables")
+# shellcheck source=testbed/drills/soon.bash
 . "$(dirname "$0")/../../testbed/drills/soon.bash"
+# shellcheck source=docs/tutorials/output.bash
+. "$(dirname "$0")/output.bash"
+page=$(realpath "$(dirname "$0")/notified-body.md")
 work=$(mktemp -d)
 dev=
 say() { printf '\n== %s\n' "$*"; }
@@ -50,6 +55,19 @@ sign() {
   for key in "$@"; do keys+=(--key "$key"); done
   lacre statement sign "$file" --network network --digest "$(lacre statement show "$file" --digest)" "${keys[@]}" --out "$out" >"$out.shown" 2>&1
 }
+
+# as_shown COMMAND [FLAG...]: runs a command of the page with further flags, and compares its output with the page's.
+as_shown() {
+  local words printed shown
+  read -ra words <<<"$1"
+  shown=$(awk -v command="$1" 'inside && /^```$/ {exit} inside; $0 == command {found = 1}
+    found && /^```text$/ {inside = 1}' "$page")
+  [ -n "$shown" ] || { echo "the page shows no output of: $1" >&2; return 1; }
+  printed=$(at_terminal "$lacre" "${words[@]:1}" "${@:2}" </dev/null) || { echo "$printed" >&2; return 1; }
+  echo "$printed"
+  shows "$printed" <<<"$shown"
+}
+
 submit() { lacre statement submit "$1" --network network; }
 
 today=$(date -u +%Y-%m-%d) # the day may end while this runs
@@ -92,7 +110,7 @@ lacre approval verify approval.dsse --network network --module speed.wasm --test
 lacre approval list --network network
 
 say "4. the module goes to the endorsers; another one is refused, and that is recorded"
-lacre module install speed --network network
+as_shown 'lacre module install speed' --network network
 cp speed.wasm other.wasm
 printf '\0' >>other.wasm
 refused UNKNOWN_ALGORITHM lacre module install other.wasm --network network
@@ -107,10 +125,11 @@ table() { # table SECONDS: a table that takes effect so many seconds from now; i
     sign "br-$1.draft" "br-$1.dsse" "${body[@]}" && submit "br-$1.dsse"
 }
 table 14 || table 60 || table 600 # a busy machine needs more than four seconds to sign it
-lacre table consider "$tables/br.json" 150
+cp "$tables/br.json" .
+as_shown 'lacre table consider br.json 150'
 
 say "6. a meter, registered under the table"
-lacre meter keygen km-41 --network network
+as_shown 'lacre meter keygen km-41' --network network
 lacre meter register km-41 --network network --table br --model 'LX 2' --type-approval 417/2025 --spacing 2000 --site 'km 41' \
   --parameter channel_delay=0 --seal 4711 --certificate 2026-041 --draft register.json
 sign register.json register.dsse "${body[@]}"
@@ -122,7 +141,8 @@ say "7. vehicles, with pictures that only the authority can read"
 printf 'a picture of a plate' >plate
 authority=$(lacre evidence key network/keys/authority.evidence.pem)
 lacre evidence reader reader --organisation authority --key network/keys/authority.pem --network network
-lacre meter simulate km-41 --network network --passes 3 --value 80 --seed 1 --evidence plate --evidence-key "$authority"
+as_shown 'lacre meter simulate km-41 --passes 3 --value 80 --seed 1' --network network \
+  --evidence plate --evidence-key "$authority"
 
 say "8. a test that the endorsers do not know to be one"
 # The seed makes this script repeatable. A real test omits it, so that the endorsers cannot predict the signals.

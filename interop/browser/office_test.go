@@ -32,6 +32,7 @@ type inspector struct {
 	t       *testing.T
 	root    string
 	stop    func()
+	printed string   // what the office printed before "ready"
 	entered []string // the values of all forms so far
 }
 
@@ -41,7 +42,8 @@ func openOffice(t *testing.T, arguments ...string) *inspector {
 	page := browser.Open(t, regexp.MustCompile(`http://\S+`).FindString(printed), browser.Desk)
 	page.Expect("status of 422") // a form with faults
 	page.Await(`document.querySelector("#matching")`)
-	return &inspector{Page: page, t: t, root: browser.Value[string](page, `location.href`), stop: stop}
+	root := browser.Value[string](page, `location.href`)
+	return &inspector{Page: page, t: t, root: root, stop: stop, printed: printed}
 }
 
 func (i *inspector) visit(path string) {
@@ -224,8 +226,8 @@ func TestOfficePageSendsNoPassphraseToAnotherServer(t *testing.T) {
 	}
 }
 
-// The year of docs/tutorials/notified-body.md. The command line is used only for what the notified body does not do:
-// founding the network, installing the software and measuring.
+// A longer year than TestOfficeTutorial's, with two inspectors and in both languages. The command line is used only for
+// what the notified body does not do: founding the network, installing the software and measuring.
 func TestOfficeYear(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, content string) string {
