@@ -71,7 +71,7 @@ TOOL_SOURCES := $(wildcard $(patsubst %,tools/%/*.go,api cross imports docs fuzz
 
 ##@ Build and run
 
-EVERYDAY := build demo test-short test test-integration race verify lint generate page env help-all
+EVERYDAY := build demo test-short test test-integration race verify lint generate page docs env help-all
 
 .PHONY: help
 help: ## list the everyday targets
@@ -103,6 +103,13 @@ images: build ## build a FROM scratch container image for each program
 .PHONY: packages
 packages: bin/nfpm ## build .deb, .rpm and .tar.gz packages into dist/, for this machine or for ARCHS="amd64 arm64"
 	deploy/packages/build.sh bin/nfpm '$(VERSION)' $(ARCHS)
+
+.PHONY: docs
+needs.docs := python3-sphinx python3-myst-parser python3-sphinx-rtd-theme
+docs: build bin/docs ## build the manual as a searchable site in bin/site/, and check its links
+	tools/site/build.sh bin/lacre bin/site
+	bin/docs -site bin/site
+	@echo "Open bin/site/index.html in a browser."
 
 ##@ Test
 
@@ -142,9 +149,10 @@ lint: bin/golangci-lint ## lint all Go modules, including the tools
 	cd examples/verify-go && ../../bin/golangci-lint run ./...
 
 .PHONY: lint-scripts
-needs.lint-scripts := shellcheck flake8
+needs.lint-scripts := shellcheck flake8 mypy python3-typeshed $(needs.docs)
 lint-scripts: ## lint the shell and Python files, except the older ones in tools/unlinted.txt
 	tools/lint-scripts.sh
+	/usr/bin/python3 -m mypy --strict --cache-dir /dev/null tools/site
 
 .PHONY: vuln
 vuln: bin/govulncheck ## check for known vulnerabilities, or report that the check could not run (needs network access)
@@ -164,6 +172,13 @@ generate: bin/buf $(PLUGINS) ## regenerate gen/ from proto/
 .PHONY: page
 page: ## rebuild the committed WebAssembly verifier for browsers
 	go run ./services/public/page/makepage
+
+.PHONY: diagrams
+needs.diagrams := graphviz
+diagrams: ## redraw the committed SVG files in docs/diagrams from their Graphviz sources
+	for source in docs/diagrams/*.dot; do \
+		{ dot -Tsvg $$source && echo "<!-- source: $$(sha256sum $$source) -->"; } >$${source%.dot}.svg; \
+	done
 
 .PHONY: tidy
 tidy: ## run go mod tidy on the main module and examples/verify-go

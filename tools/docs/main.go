@@ -10,13 +10,16 @@
 //     organisational;
 //   - each figure in docs/reference/limits.md is the value of the constant that it links to, and the page has every
 //     constant with which package userfile is asked to limit a file;
-//   - every rule of the architecture (C1, R0, S1, B1, N1, ...) has a test function that bears its name.
+//   - every rule of the architecture (C1, R0, S1, B1, N1, ...) has a test function that bears its name;
+//   - no path for newcomers in docs/README.md is too long, and each diagram was drawn from its present source;
+//   - with -site DIR, the links of the site that `make docs` has built hold, and it loads nothing from elsewhere.
 //
 // It runs in the repository's root and changes nothing.
 package main
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -28,13 +31,15 @@ var pagesNamingTests = []string{
 }
 
 func main() {
-	if err := run(); err != nil {
+	siteDir := flag.String("site", "", "also check the site in this `directory`")
+	flag.Parse()
+	if err := run(*siteDir); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func run() error {
+func run(siteDir string) error {
 	files, err := repositoryFiles()
 	if err != nil {
 		return err
@@ -60,6 +65,11 @@ func run() error {
 	}
 	failures = append(failures, checkRequirements("docs/welmec.md")...)
 	failures = append(failures, checkLimits(limitsPage, files)...)
+	failures = append(failures, checkPaths(indexPage)...)
+	failures = append(failures, checkDiagrams(files)...)
+	if siteDir != "" {
+		failures = append(failures, checkSite(siteDir)...)
+	}
 	if err := errors.Join(failures...); err != nil {
 		return fmt.Errorf("%w\n%d faults in the documentation", err, len(failures))
 	}

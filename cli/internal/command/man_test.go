@@ -32,6 +32,47 @@ func TestManualPages(t *testing.T) {
 	}
 }
 
+// The Markdown has a heading for each manual page, followed by the full help.
+func TestMarkdownHasEveryManualPage(t *testing.T) {
+	dir := t.TempDir()
+	for _, args := range [][]string{{"man", dir}, {"man", dir, "--markdown"}} {
+		if code, said := run(t, args...); code != base.ExitOK {
+			t.Fatalf("%v: exit code %d: %s", args, code, said)
+		}
+	}
+	manPages, err := filepath.Glob(filepath.Join(dir, "man?", "*"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	pages, err := filepath.Glob(filepath.Join(dir, "*.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	texts := make(map[string]string)
+	headings := 0
+	for _, page := range pages {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		texts[filepath.Base(page)] = string(text)
+		headings += strings.Count(string(text), "\n\n```text\n")
+	}
+	if headings != len(manPages) {
+		t.Errorf("%d topics in Markdown, want one for each of the %d manual pages", headings, len(manPages))
+	}
+	_, help := run(t, "help", "receipt", "verify")
+	for page, want := range map[string]string{
+		"lacre-receipt.1.md": "\n## lacre receipt verify\n\n```text\n" + help + "```\n",
+		"lacre-ledger.1.md":  "# lacre ledger\n",
+		"lacre-ledger.8.md":  "# lacre-ledger\n",
+	} {
+		if !strings.Contains(texts[page], want) {
+			t.Errorf("%s lacks %q", page, want)
+		}
+	}
+}
+
 func TestVersionFlag(t *testing.T) {
 	if code, said := run(t, "--version"); code != base.ExitOK || !strings.HasPrefix(said, "lacre ") ||
 		strings.Count(said, "\n") != 1 {

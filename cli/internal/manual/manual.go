@@ -1,4 +1,4 @@
-// Package manual converts a program's --help output to a manual page.
+// Package manual converts a program's --help output to a manual page, or to Markdown.
 //
 // Source: man(7); groff_char(7) for the characters that roff would change.
 package manual

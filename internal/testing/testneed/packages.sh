@@ -39,6 +39,10 @@ mypy                    gate  python_imports mypy
 node-typescript         gate  command -v tsc
 postgresql              gate  command -v initdb || find /usr/lib/postgresql -name initdb | grep .
 python3-asn1crypto      gate  python_imports asn1crypto
+python3-myst-parser     gate  python_imports myst_parser
+python3-sphinx          gate  python_imports sphinx
+python3-sphinx-rtd-theme gate  python_imports sphinx_rtd_theme
+python3-typeshed        gate  test -d /usr/lib/python3/dist-packages/docutils-stubs
 shellcheck              gate  command -v shellcheck
 
 cargo                   all   command -v "${CARGO:-/usr/bin/cargo}"
@@ -50,6 +54,7 @@ e2fsprogs               all   command -v mkfs.ext4 || test -x /usr/sbin/mkfs.ext
 firefox-esr             all   command -v firefox-esr
 gcc-arm-none-eabi       all   command -v arm-none-eabi-gcc
 gnuplot-nox             all   command -v gnuplot
+graphviz                all   command -v dot
 haproxy                 all   command -v haproxy || test -x /usr/sbin/haproxy
 iproute2                all   command -v ss
 jq                      all   command -v jq
