@@ -3,8 +3,10 @@ package command
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -35,7 +37,7 @@ func section(t *testing.T, page, heading string) string {
 // The page has a row for each port, in order, and no other; so has the command.
 func TestPortsPage(t *testing.T) {
 	var want []string
-	for _, p := range serviceconfig.Ports {
+	for _, p := range operator.Ports() {
 		want = append(want, fmt.Sprintf("| %s | %d | %#q | %s | %s |", p.Service, p.Number, p.Key, p.Protocol, p.Reach))
 		if help := operator.NewPorts().Long; !regexp.MustCompile(fmt.Sprintf(`(?m)^  %s +%d +%s +%s +%s$`, p.Service,
 			p.Number, p.Key,
@@ -45,6 +47,31 @@ func TestPortsPage(t *testing.T) {
 	}
 	if got := rows(section(t, operatingPage, "Ports")); !slices.Equal(got, want) {
 		t.Errorf("the page has the rows\n%s\nthe code has\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+func TestPortsOfTheUnitsAreListed(t *testing.T) {
+	units, err := filepath.Glob("../../../deploy/systemd/*.*")
+	if err != nil {
+		t.Fatal(err)
+	}
+	loopback := regexp.MustCompile(`(?:127\.0\.0\.1|localhost|\[::1\]):(\d+)`)
+	found := 0
+	for _, unit := range units {
+		text, err := os.ReadFile(unit)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, address := range loopback.FindAllStringSubmatch(string(text), -1) {
+			found++
+			listed := func(p serviceconfig.Port) bool { return strconv.Itoa(p.Number) == address[1] }
+			if !slices.ContainsFunc(operator.Ports(), listed) {
+				t.Errorf("%s uses %s, which lacre ports does not list", unit, address[0])
+			}
+		}
+	}
+	if found == 0 {
+		t.Error("no unit has a loopback address")
 	}
 }
 

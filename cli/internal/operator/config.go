@@ -125,11 +125,18 @@ func runValidate(a *base.App, service, file string, withFiles bool) error {
 	return cmp.Or(a.Answer(judged, b.String(), summariseConfig(judged, withFiles)), verdict)
 }
 
+// Ports returns the ports of the services, and that of the monitor, which has a flag instead of a configuration file.
+func Ports() []serviceconfig.Port {
+	monitor := serviceconfig.Port{Service: "monitor", Number: 7499, Key: "--metrics", Protocol: "HTTP",
+		Reach: "Prometheus, on this machine; off without the flag"}
+	return append(slices.Clone(serviceconfig.Ports), monitor)
+}
+
 // NewPorts returns the help topic on ports.
 func NewPorts() *cobra.Command {
 	var b strings.Builder
 	b.WriteString("Default ports of the examples and of \"lacre init\". Each can be changed in the configuration:\n\n")
-	for _, p := range serviceconfig.Ports {
+	for _, p := range Ports() {
 		escape.Fprintf(&b, "  %-9s %d  %-14s %-24s %s\n", p.Service, p.Number, p.Key, p.Protocol, p.Reach)
 	}
 	b.WriteString("\nEvery gRPC connection uses TLS with pinned keys, so no proxy may terminate TLS between two nodes.\n")
