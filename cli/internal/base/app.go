@@ -34,11 +34,7 @@ func Group(c *cobra.Command, children ...*cobra.Command) *cobra.Command {
 		if len(args) == 0 {
 			return nil
 		}
-		hint := ""
-		for _, s := range c.SuggestionsFor(args[0]) {
-			hint += fmt.Sprintf("; did you mean %q?", s)
-		}
-		return Usage("%s has no command %q%s", c.CommandPath(), args[0], hint)
+		return UnknownCommand(c, args[0])
 	}
 	c.SuggestionsMinimumDistance = 2
 	c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }

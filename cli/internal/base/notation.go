@@ -106,8 +106,12 @@ func nodeAddress(text string) (string, error) {
 // numeric matches the types of the flags that take a number or a list of numbers.
 var numeric = regexp.MustCompile(`^(u?int|float)\d*(Slice)?$`)
 
-// WrongFlag rewrites a flag parsing error to name the flag. The parser's message already quotes the value.
-func WrongFlag(_ *cobra.Command, err error) error {
+// WrongFlag rewrites a flag parsing error to name the flag. The parser's message already quotes the value. For an
+// unknown flag, WrongFlag suggests similar ones.
+func WrongFlag(c *cobra.Command, err error) error {
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+		return Usage("%w%s", err, didYouMean(similarFlags(c, unknown)))
+	}
 	wrong, ok := errors.AsType[*pflag.InvalidValueError](err)
 	if !ok {
 		return Usage("%w", err)

@@ -54,7 +54,10 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	root := newRoot(a)
 	root.SetArgs(args)
 	c, err := root.ExecuteContextC(ctx)
-	return a.Finish(stderr, explainGuess(c, err))
+	code := a.Finish(stderr, explainGuess(c, err))
+	a.Err = stderr // Finish has flushed any queue
+	a.SuggestMeter(ctx, c, err, code)
+	return code
 }
 
 // Tree returns the root of all commands, for tests that must cover each of them.

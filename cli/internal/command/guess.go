@@ -40,6 +40,19 @@ func explainGuess(c *cobra.Command, err error) error {
 		return nil
 	}
 	verb := c.Flags().Arg(0)
+	if advice := adviseOn(c, verb); advice != nil {
+		return advice
+	}
+	// The error may be about a flag of the intended subcommand, or about the number of arguments.
+	rejected := verb != "" && c.ValidateArgs(c.Flags().Args()) != nil
+	if rejected && len(base.SimilarCommands(c, verb)) > 0 {
+		return base.UnknownCommand(c, verb)
+	}
+	return err
+}
+
+// adviseOn returns an error that names the commands to use instead of a verb that c lacks, or nil if there are none.
+func adviseOn(c *cobra.Command, verb string) error {
 	if advice := adviceFor(c, verb); advice != "" {
 		return base.Usage("%s has no command %q: %s", c.CommandPath(), verb, advice)
 	}
@@ -47,7 +60,7 @@ func explainGuess(c *cobra.Command, err error) error {
 		return escape.LaidOut(base.Usage("%s has no command %q; did you mean:\n  %s", c.CommandPath(), verb,
 			strings.Join(paths, "\n  ")))
 	}
-	return err
+	return nil
 }
 
 // adviceFor returns the advice for a verb that group lacks, or "".

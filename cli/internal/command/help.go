@@ -40,10 +40,11 @@ func newHelp() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if topic.HasSubCommands() && len(unknown) > 0 {
-				c.PrintErrf("warning: %s has no command %q\n", topic.CommandPath(), unknown[0])
-			}
 			c.Print(fullHelp(topic))
+			if topic.HasSubCommands() && len(unknown) > 0 { // last, or the help would scroll it off the screen
+				problem := cmp.Or(adviseOn(topic, unknown[0]), base.UnknownCommand(topic, unknown[0]))
+				c.PrintErrf("\nwarning: %s\n", base.Plain(problem.Error()))
+			}
 			return nil
 		},
 	}
