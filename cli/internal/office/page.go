@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"context"
 	"embed"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"html/template"
@@ -46,7 +46,7 @@ func tables[T any](name string) (all []T) {
 			err = json.Unmarshal(text, &table)
 		}
 		if err != nil {
-			panic(err) // the tables are embedded
+			panic(err) // the tables are embedded; a name that is defined twice is an error too
 		}
 		all = append(all, table)
 	}
