@@ -14,9 +14,9 @@ const (
 	maxSuggestions = 3
 )
 
-// Corrections returns every word that differs from typed by one typing error, ignoring case: a missing, an extra or a
-// wrong character, or two swapped ones. The result is sorted and has fewer than 5,200 words. A caller that has too many
-// names to list can look these up instead.
+// Corrections returns every word that differs from typed by one typing error, ignoring case: a missing, an extra or
+// a wrong character, or two swapped ones. The result is sorted and has fewer than 5,200 words. A caller that has too
+// many names to list can look these up instead.
 func Corrections(typed string) []string {
 	if len(typed) > maxTypedBytes {
 		return nil
@@ -42,9 +42,9 @@ func Corrections(typed string) []string {
 	return slices.DeleteFunc(slices.Compact(words), func(w string) bool { return w == typed })
 }
 
-// Suggestions returns the names that a user may have meant by typed. It prefers a name that differs only in case, then
-// those that differ by one typing error, then those that begin with typed, and finally the result of [Name]. It returns
-// nil if more than three names are equally likely.
+// Suggestions returns the names that a user may have meant by typed. It prefers a name that differs only in case,
+// then those that differ by one typing error, then those that begin with typed, and finally the result of [Name]. It
+// returns nil if more than three names are equally likely.
 func Suggestions(typed string, names []string) []string {
 	lower := strings.ToLower(typed)
 	corrections := Corrections(typed)
