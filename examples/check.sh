@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs every command of docs/tutorials/your-own-meter.md unchanged against a private network, and checks the output that
-# the page shows. The meters in Go, Python and C measure, lose their outboxes, and continue. It then follows
+# Runs every command of docs/tutorials/your-own-meter.md unchanged against a private network, and checks the output
+# that the page shows. The meters in Go, Python and C measure, lose their outboxes, and continue. It then follows
 # examples/scale-rs/README.md. It needs the tools that the pages list, and stops at the first failing command.
 #
 #   examples/check.sh [directory of the programs, default bin]

@@ -12,8 +12,8 @@ import (
 	"github.com/lacre-metrology/lacre/interop/browser"
 )
 
-// manualURL returns the address of a page in the local folder that `make docs` has built. The browser's proxy fails the
-// test if such a page requests anything from a host.
+// manualURL returns the address of a page in the local folder that `make docs` has built. The browser's proxy fails
+// the test if such a page requests anything from a host.
 func manualURL(t *testing.T, page string) string {
 	t.Helper()
 	file, err := filepath.Abs(filepath.Join("../../bin/site", page))

@@ -226,8 +226,8 @@ func TestOfficePageSendsNoPassphraseToAnotherServer(t *testing.T) {
 	}
 }
 
-// A longer year than TestOfficeTutorial's, with two inspectors and in both languages. The command line is used only for
-// what the notified body does not do: founding the network, installing the software and measuring.
+// A longer year than TestOfficeTutorial's, with two inspectors and in both languages. The command line is used only
+// for what the notified body does not do: founding the network, installing the software and measuring.
 func TestOfficeYear(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, content string) string {

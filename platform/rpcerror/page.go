@@ -15,9 +15,9 @@ func Markdown() []byte {
 Generated from the table in ` + "`platform/rpcerror/reasons.go`" + ` by ` + "`go test ./platform/rpcerror -update`" + `; do not edit.
 
 Every refusal carries one of these reasons: in ` + "`google.rpc.ErrorInfo.reason`" + ` (domain ` + "`" + Domain + "`" + `) of a gRPC status, and in
-the ` + "`reason`" + ` field of responses with several outcomes. The detail says what is wrong, with the expected and actual
-values if there are any. *Permanent* means that the same bytes, sent again later, cannot be accepted; a meter's outbox
-moves such a sample to its refused store, and keeps and resends all other samples.
+the ` + "`reason`" + ` field of responses with several outcomes. The detail says what is wrong, with the
+expected and actual values if there are any. *Permanent* means that the same bytes, sent again later, cannot be
+accepted; a meter's outbox moves such a sample to its refused store, and keeps and resends all other samples.
 `)
 	for _, part := range []struct {
 		permanent bool

@@ -70,7 +70,8 @@ block() { # block HEADING N [LANGUAGE]: the Nth block of the pages directly belo
     /^```/ { code = !code; wanted = code && $0 == "```" language; if (wanted && found) seen++; next }
     /^#/ && !code { sub(/^#+ /, ""); found = ($0 == heading) }
     wanted && found && seen == n { print; any = 1 }
-    END { if (!any) { print "no page has a " language " block " n " below " heading > "/dev/stderr"; exit 1 } }' "${pages[@]}"
+    END { if (!any) { print "no page has a " language " block " n " below " heading > "/dev/stderr"; exit 1 } }
+  ' "${pages[@]}"
 }
 # run ORGANISATION HEADING N [EXIT CODE]: runs the lines of a block that apply to the organisation. They run at a
 # terminal while $terminal is set, and otherwise read $typed.
@@ -136,7 +137,7 @@ share() { # does the work of a tool that synchronises the shared folder
   for o in "${organisations[@]}"; do on "$o" tar -C /mnt -cf - shared | tar -C "$work" -xf -; done
   for o in "${organisations[@]}"; do tar -C "$work" -cf - shared | on "$o" tar -C /mnt -xf -; done
 }
-follow authority 'What you need' 1
+follow authority "The notified body's key" 1
 everywhere '1. Each organisation generates its keys' 1
 saw institute '1. Each organisation generates its keys' 1
 share

@@ -180,7 +180,8 @@ inside lacre network wait /var/lib/lacre
 
 say "7b. the web site listens on port 443 with the drop-in of docs/operate/web-site.md"
 inside sed -i 's/127.0.0.1:7441/127.0.0.1:443/' /var/lib/lacre/nodes/site/config.yaml
-sed -n '/^\*\*On port 443/,/^```$/p' "$here/../../docs/operate/web-site.md" | sed -n '/^\[Service\]/,/^```$/{/^```/!p}' |
+sed -n '/^\*\*On port 443/,/^```$/p' "$here/../../docs/operate/web-site.md" |
+  sed -n '/^\[Service\]/,/^```$/{/^```/!p}' |
   inside install -D -m 0644 /dev/stdin /etc/systemd/system/lacre-public@site.service.d/override.conf
 inside systemctl daemon-reload
 inside systemctl restart lacre-public@site

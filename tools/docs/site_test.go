@@ -60,7 +60,8 @@ func TestDiagrams(t *testing.T) {
 }
 
 func TestPathsAreBounded(t *testing.T) {
-	const index = "# Index\n\n## One\n\n1. [A](a.md): first\n2. [B](b.md)\n\n- [Further](a.md)\n\n## Two\n\n1. [A](a.md)\n"
+	const index = "# Index\n\n## One\n\n1. [A](a.md): first\n2. [B](b.md)\n\n- [Further](a.md)\n" +
+		"\n## Two\n\n1. [A](a.md)\n"
 	half := strings.Repeat("word ", maxPathWords/2)
 	for extra, want := range map[string]string{"": "", "more": `"One" in docs/README.md has 6001 words`} {
 		files := map[string]string{indexPage: index, "docs/a.md": half, "docs/b.md": half + extra}

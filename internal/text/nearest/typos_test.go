@@ -7,7 +7,8 @@ import (
 )
 
 func TestSuggestions(t *testing.T) {
-	names := []string{"road", "roads", "json", "network", "network-id", "cam-1", "cam-2", "cam-3", "cam-4", "university"}
+	names := []string{"road", "roads", "json", "network", "network-id",
+		"cam-1", "cam-2", "cam-3", "cam-4", "university"}
 	for typed, want := range map[string]string{
 		"raod": "road", "jsno": "json", "jon": "json", "jsonn": "json", "jsan": "json", "Road": "road", "RAOD": "road",
 		"roadx": "road roads", "net": "network network-id", "universidade": "university",
