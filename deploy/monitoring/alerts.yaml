@@ -244,19 +244,19 @@ groups:
         labels: {severity: info}
         annotations:
           summary: The TLS certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
-          runbook: certificates.md
+          runbook: certificates.md#renew-or-replace-a-certificate
       - alert: LacreCertificateExpiresIn7Days
         expr: lacre_tls_certificate_not_after_seconds - time() < 7 * 86400 and lacre_tls_certificate_not_after_seconds - time() >= 86400
         labels: {severity: warning}
         annotations:
           summary: The TLS certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
-          runbook: certificates.md
+          runbook: certificates.md#renew-or-replace-a-certificate
       - alert: LacreCertificateExpired
         expr: lacre_tls_certificate_not_after_seconds - time() < 86400
         labels: {severity: critical}
         annotations:
           summary: The TLS certificate of {{ $labels.instance }} expires within a day, or has expired. Nodes continue; third-party TLS clients reject it.
-          runbook: certificates.md
+          runbook: certificates.md#renew-or-replace-a-certificate
       - alert: LacreBackupIsOld
         expr: time() - lacre_backup_time_seconds > 36 * 3600 or lacre_backup_time_seconds == 0
         for: 1h

@@ -136,21 +136,21 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: The TLS certificate of a expires in 4d 23h 55m 0s.
-              runbook: certificates.md
+              runbook: certificates.md#renew-or-replace-a-certificate
       - eval_time: 5m
         alertname: LacreCertificateExpiresIn30Days
         exp_alerts:
           - exp_labels: {severity: info, instance: b}
             exp_annotations:
               summary: The TLS certificate of b expires in 19d 23h 55m 0s.
-              runbook: certificates.md
+              runbook: certificates.md#renew-or-replace-a-certificate
       - eval_time: 5m
         alertname: LacreCertificateExpired
         exp_alerts:
           - exp_labels: {severity: critical, instance: c}
             exp_annotations:
               summary: The TLS certificate of c expires within a day, or has expired. Nodes continue; third-party TLS clients reject it.
-              runbook: certificates.md
+              runbook: certificates.md#renew-or-replace-a-certificate
   - name: one replica is behind, knows no leader, and has a fast clock
     interval: 10s
     input_series:
