@@ -68,7 +68,7 @@ interop-py: ## test the Python verifier and meter
 
 .PHONY: browser
 needs.browser := chromium firefox-esr openssl clang-19 lld-19 wasi-libc libclang-rt-19-dev-wasm32
-needs.browser += $(needs.docs)
+needs.browser += python3-sphinx python3-myst-parser python3-sphinx-rtd-theme
 browser: build docs ## test the web site, the office and the manual's site in real browsers
 	cd interop/browser && GOWORK=off go test -vet=off -count=1 -timeout 40m $(TESTFLAGS) ./... \
 		$(addprefix -shots ,$(abspath $(SHOTS)))
