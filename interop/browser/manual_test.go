@@ -16,7 +16,7 @@ import (
 // the test if such a page requests anything from a host.
 func manualURL(t *testing.T, page string) string {
 	t.Helper()
-	file, err := filepath.Abs(filepath.Join("../../bin/site", page))
+	file, err := filepath.Abs(filepath.Join("..", "..", "bin", "site", page))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -85,7 +85,7 @@ func oneLine(text string) string { return strings.Join(strings.Fields(text), " "
 // source returns a file of the repository.
 func (r *tutorialReader) source(name string) string {
 	r.t.Helper()
-	content, err := os.ReadFile(filepath.Join("../..", name))
+	content, err := os.ReadFile(filepath.Join("..", "..", name))
 	if err != nil {
 		r.t.Fatal(err)
 	}

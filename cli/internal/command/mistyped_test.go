@@ -26,7 +26,8 @@ func TestEveryCommandSuggestsItsFlags(t *testing.T) {
 		if longest == "" {
 			return
 		}
-		args := append(strings.Fields(c.CommandPath())[1:], "--"+longest+"x")
+		args := strings.Fields(c.CommandPath())[1:]
+		args = append(args, "--"+longest+"x")
 		code, _, stderr := lacre(args...)
 		if want := fmt.Sprintf("%q", "--"+longest); code != base.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%q exits with %d and does not suggest %s:\n%s", args, code, want, stderr)
