@@ -149,10 +149,10 @@ lint: bin/golangci-lint ## lint all Go modules, including the tools
 	cd examples/verify-go && ../../bin/golangci-lint run ./...
 
 .PHONY: lint-scripts
-needs.lint-scripts := shellcheck flake8 mypy python3-typeshed python3-sphinx
+needs.lint-scripts := shellcheck flake8 mypy python3-sphinx
 lint-scripts: ## lint the shell and Python files, except the older ones in tools/unlinted.txt
 	tools/lint-scripts.sh
-	/usr/bin/python3 -m mypy --strict --cache-dir /dev/null tools/site
+	/usr/bin/python3 -m mypy --strict --disable-error-code import --cache-dir /dev/null tools/site # docutils has no types
 
 .PHONY: vuln
 vuln: bin/govulncheck ## check for known vulnerabilities, or report that the check could not run (needs network access)

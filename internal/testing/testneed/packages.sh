@@ -42,7 +42,6 @@ python3-asn1crypto      gate  python_imports asn1crypto
 python3-myst-parser     gate  python_imports myst_parser
 python3-sphinx          gate  python_imports sphinx
 python3-sphinx-rtd-theme gate  python_imports sphinx_rtd_theme
-python3-typeshed        gate  test -d /usr/lib/python3/dist-packages/docutils-stubs
 shellcheck              gate  command -v shellcheck
 
 cargo                   all   command -v "${CARGO:-/usr/bin/cargo}"
