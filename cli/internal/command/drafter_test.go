@@ -42,7 +42,7 @@ import (
 type drafter struct {
 	*devnet.Network
 	name    string
-	begun   time.Time
+	begun   time.Time // the earliest date of a draft
 	inbox   string
 	session *url.URL // of the office
 	csrf    string
@@ -63,13 +63,16 @@ func noError(t *testing.T, err error) {
 }
 
 func newDrafter(t *testing.T) *drafter {
-	n, err := devnet.Create(filepath.Join(t.TempDir(), "network"), devnet.DefaultShape(), time.Now())
+	created := time.Now()
+	n, err := devnet.Create(filepath.Join(t.TempDir(), "network"), devnet.DefaultShape(), created)
 	noError(t, err)
 	stop, err := n.Start(context.Background(), slog.New(slog.DiscardHandler))
 	noError(t, err)
 	t.Cleanup(func() { noError(t, stop()) })
 	t.Setenv(base.NetworkVariable, n.Dir)
-	return &drafter{Network: n, name: devnet.NetworkName, begun: time.Now().Truncate(time.Second)}
+	// Package drafting dates parameters two seconds before the newest certificate, whose times are whole seconds.
+	begun := created.Truncate(time.Second).Add(-2 * time.Second)
+	return &drafter{Network: n, name: devnet.NetworkName, begun: begun}
 }
 
 // rename changes the network's name in its directory.
