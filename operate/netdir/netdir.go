@@ -93,7 +93,7 @@ func (n *Network) OwnIdentity(role recordv1.Role) (*identity.Node, error) {
 			return own, err
 		}
 	}
-	return nil, fmt.Errorf("%s has no keys of a node with role %v", n.Dir, role)
+	return nil, fmt.Errorf("%s has no keys of a node with role %v", n.Dir, founding.RoleName(role))
 }
 
 // LoadMeter returns the configuration of a meter that sends to the network's gateway.

@@ -22,6 +22,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/text/escape"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
@@ -171,7 +172,8 @@ func install(ctx context.Context, t *base.Target, tlsKey string, module []byte) 
 	n.Nodes, _ = t.Correct(ctx, n)
 	as, err := n.OwnIdentity(recordv1.Role_ROLE_GATEWAY)
 	if err != nil {
-		return installed, err
+		return installed, remedy.With(err,
+			"this command needs a gateway's key, so run it at the organisation that runs a gateway")
 	}
 	terms, err := t.Approval(ctx, digest.Plain(module))
 	if err != nil {
