@@ -50,6 +50,7 @@ gzip -9n "$common"/usr/share/man/man?/*
 "$here/lacre" completion zsh >"$work/_lacre" # its folder depends on the distribution
 cp -r README.md CHANGELOG.md SECURITY.md docs "$doc"
 cp -r deploy/config deploy/monitoring deploy/ceremony.sh deploy/haproxy.cfg "$doc/deploy"
+cp -r --parents examples/tables "$doc"
 install -D -m 0644 -t "$common/usr/share/lacre/monitoring" deploy/monitoring/{alerts,monitor,machine,central,web}.yaml deploy/monitoring/dashboard.json
 {
   cat NOTICE LICENSE

@@ -61,6 +61,7 @@ for service in ledger compute ingest approval public mirror; do
 done
 inside bash -c '. /usr/share/bash-completion/completions/lacre && complete -p lacre'
 inside test -s /usr/share/lacre/monitoring/alerts.yaml # as docs/operate/deploy.md copies it
+inside lacre table consider /usr/share/doc/lacre/examples/tables/br.json 150
 inside grep -qF "pkg:golang/github.com/hashicorp/raft@$(go list -m -f '{{.Version}}' github.com/hashicorp/raft)" \
   /usr/share/doc/lacre/sbom.cdx.json
 inside bash -c 'systemd-analyze verify --man=no /usr/lib/systemd/system/lacre-*.service'
