@@ -84,6 +84,14 @@ var cases = map[string]func(e *examiner){
 		e.correct(byCommand, 1, fields{"channel_spacing": "2.5 m"}, 0)
 		e.correct(byCommand, 2, fields{"lane": "2"}, 0)
 	},
+	"a repair stays one if it ended a doubt that the corrected version had carried": func(e *examiner) {
+		e.doubt(1, true)
+		e.desk.CarryDoubts = true
+		e.change(byCommand, fields{"channel_spacing": "2.5 m"}, 0)
+		e.desk.CarryDoubts = false
+		e.change(byCommand, fields{"channel_spacing": "2 m"}, 0)
+		e.correct(byCommand, 2, fields{"channel_spacing": "2 m"}, 0)
+	},
 	"a doubt that was lifted from other values does not excuse the doubted ones": func(e *examiner) {
 		e.doubt(1, true)
 		e.desk.CarryDoubts = true

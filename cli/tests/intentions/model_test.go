@@ -233,6 +233,10 @@ func (t timeline) rejoined(before timeline) timeline {
 			passed = previous.doubtsAbout(previous.statement)
 		case !t[i].copies(previous):
 			passed = nil
+		case wasChange && !doubtedValues: // it stays a change, so the doubts that it ended stay ended
+			passed = slices.DeleteFunc(slices.Clone(passed), func(d raised) bool {
+				return slices.Contains(replaced.doubts, d)
+			})
 		case wasChange && doubtedValues && previous.copies(before.of(previous.statement)):
 			passed = previous.doubtsAbout(previous.statement)
 		}
