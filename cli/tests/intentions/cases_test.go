@@ -155,6 +155,16 @@ var cases = map[string]func(e *examiner){
 		e.must(err)
 		e.recordChange(again, fields{"lane": "2"})
 	},
+	"a redraft does not return to a withdrawn module": func(e *examiner) {
+		e.withdrawModule()
+		e.change(byCommand, fields{"module": "test 2.0.0"}, now()+int64(time.Hour))
+		draft, err := e.draftChange(byCommand, fields{"lane": "2"}, 0)
+		e.must(err)
+		e.cancel(2)
+		if _, err := e.redraft(draft); !strings.Contains(fmt.Sprint(err), "was withdrawn") {
+			e.TB.Fatalf("got %v, want a refusal because the module was withdrawn", err)
+		}
+	},
 	"a correction by release 0.4.0 is corrected again": func(e *examiner) {
 		right := e.Parameters(meterID, now())
 		correction := e.Correction(meterID, e.meter().GetRegistrationIndex())

@@ -152,6 +152,9 @@ func (d *Desk) Redraft(ctx context.Context, b batch.Batch, atUnixNano int64) (*D
 	if err != nil {
 		return nil, err
 	}
+	if err := checkRedraft(ctx, ledger, known, drafted); err != nil {
+		return nil, err
+	}
 	if drafted, err = d.carryAgain(ctx, ledger, old, drafted, carried); err != nil {
 		return nil, err
 	}

@@ -157,6 +157,19 @@ func (d *Desk) checkIfPossible(ctx context.Context, known *batch.Known, m proto.
 	return nil
 }
 
+// checkRedraft is checkDrafts for the parameters of a redrafted file, which may have taken other values from the
+// ledger. It does not check a sequence, whose statements depend on each other.
+func checkRedraft(ctx context.Context, ledger *follower.Snapshot, known *batch.Known, b batch.Batch) error {
+	if b.IsSequence() {
+		return nil
+	}
+	var messages []proto.Message
+	for _, p := range parametersAmong(b.Messages()) {
+		messages = append(messages, p)
+	}
+	return checkDrafts(ctx, ledger, known, messages...)
+}
+
 // checkDrafts rejects statements about meters that the ledger would refuse, before they are signed. It accepts a
 // module that is not approved yet, because its approval may be signed together with the statements.
 func checkDrafts(ctx context.Context, ledger *follower.Snapshot, known *batch.Known, messages ...proto.Message) error {
