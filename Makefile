@@ -122,10 +122,16 @@ test: ## run the quick tier: the package tests, samples of the long searches, an
 test-short: ## run the quick tier of PACKAGES (default: all), except tests that start processes or compute for seconds
 	@$(IN_MEMORY) $(RUN_TIER) quick '$(PACKAGES)' -short $(QUICK_FLAGS)
 
+# The simulated histories run alone, one on each core. Beside other packages they get too little of a core, and can
+# count as hung.
+SIMULATED := ./cli/tests/histories
 .PHONY: test-integration
 test-integration: ## run the Go tests that `test` leaves out, and then all the ledger's tests with the BFT engine
 	@$(NAME_MISSING) \
-	$(IN_MEMORY) $(RUN_TIER) integration '$(SLOWEST) ./...' $(TIER_FLAGS) && \
+	others=$$(go list ./... | grep -vxF "$$(go list $(SIMULATED))") && \
+	$(IN_MEMORY) $(RUN_TIER) integration "$(SLOWEST) $$others" $(TIER_FLAGS) && \
+	printf '\nRunning the simulated histories.\n' && \
+	$(IN_MEMORY) $(RUN_TIER) integration $(SIMULATED) $(TIER_FLAGS) -parallel $(CORES) && \
 	printf '\nRunning the tests of the ledger with the BFT engine.\n' && \
 	$(IN_MEMORY) $(RUN_TIER) both ./services/ledger $(TIER_FLAGS) -bft
 
