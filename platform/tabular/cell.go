@@ -84,6 +84,9 @@ var (
 // clockOf returns the seconds since midnight and the number of fractional digits. That number is -2 if the cell has
 // only whole minutes, and -5 if it has only a date.
 func clockOf(cell string) (seconds float64, fraction int, ok bool) {
+	if !strings.ContainsAny(cell, "0123456789") { // spares most texts the costly patterns
+		return 0, 0, false
+	}
 	if stopwatch.MatchString(cell) {
 		cell = "0:" + cell
 	}
