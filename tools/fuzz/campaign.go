@@ -20,10 +20,14 @@ import (
 // input, during which it does no fuzzing, so a short campaign would do little else.
 const minimizeRuns = "10x"
 
+// errNotFuzzed reports a target that never got past its known inputs, which the engine counts as a pass.
+var errNotFuzzed = errors.New("the time ended before the first new input; raise -time, or use a quieter machine")
+
 // campaign runs targets. Set its fields before calling run. Writes to out are serialised.
 type campaign struct {
 	targets []target
 	length  time.Duration
+	enough  time.Duration // a run of this length that tries no new input is not repeated
 	atOnce  int
 	cache   string
 	out     io.Writer
@@ -34,9 +38,9 @@ type campaign struct {
 
 // result is the last progress that a target's run printed.
 type result struct {
-	executions  int64
-	interesting int // new in this run
-	corpus      int // inputs the run ended with
+	executions  int64 // of new inputs
+	interesting int   // new in this run
+	corpus      int   // inputs the run ended with
 	elapsed     time.Duration
 	err         error
 }
@@ -98,15 +102,26 @@ func build(ctx context.Context, dir, binary string) (string, error) {
 	return binary, nil
 }
 
-// fuzz runs one target and notes its result.
+// fuzz runs one target and notes its result. The engine first replays the known inputs, and that time counts, so a
+// target that tried no new input runs again for longer.
 func (c *campaign) fuzz(ctx context.Context, t target, binary string) {
+	length := c.length
+	r := c.runFor(ctx, t, binary, length)
+	for errors.Is(r.err, errNotFuzzed) && length < c.enough {
+		length *= 4
+		r = c.runFor(ctx, t, binary, length)
+	}
+	c.note(t, r)
+}
+
+// runFor runs one target once.
+func (c *campaign) runFor(ctx context.Context, t target, binary string, length time.Duration) result {
 	cache, err := filepath.Abs(filepath.Join(c.cache, t.dir))
 	if err != nil {
-		c.note(t, result{err: err})
-		return
+		return result{err: err}
 	}
 	command := exec.CommandContext(ctx, binary,
-		"-test.run=^$", "-test.fuzz=^"+t.name+"$", "-test.fuzztime="+c.length.String(), "-test.parallel=1",
+		"-test.run=^$", "-test.fuzz=^"+t.name+"$", "-test.fuzztime="+length.String(), "-test.parallel=1",
 		"-test.fuzzminimizetime="+minimizeRuns, "-test.fuzzcachedir="+cache, "-test.timeout=0")
 	command.Dir = t.dir
 	command.Cancel = func() error { return command.Process.Signal(os.Interrupt) }
@@ -117,10 +132,13 @@ func (c *campaign) fuzz(ctx context.Context, t target, binary string) {
 	err = command.Run()
 	r := parse(out.String())
 	r.elapsed = time.Since(began)
-	if err != nil {
+	switch {
+	case err != nil:
 		r.err = fmt.Errorf("%w\n%s", err, out.String())
+	case r.executions == 0:
+		r.err = errNotFuzzed
 	}
-	c.note(t, r)
+	return r
 }
 
 func (c *campaign) note(t target, r result) {
@@ -135,9 +153,12 @@ func (c *campaign) note(t target, r result) {
 		r.elapsed.Round(time.Second), verdict)
 }
 
-var progress = regexp.MustCompile(`execs: (\d+) \(\d+/sec\), new interesting: (\d+) \(total: (\d+)\)`)
+var (
+	progress = regexp.MustCompile(`execs: (\d+) \(\d+/sec\), new interesting: (\d+) \(total: (\d+)\)`)
+	replayed = regexp.MustCompile(`(\d+) completed, now fuzzing`)
+)
 
-// parse reads the last line of progress.
+// parse reads the last line of progress, and subtracts the known inputs from its executions.
 func parse(out string) (r result) {
 	lines := progress.FindAllStringSubmatch(out, -1)
 	if len(lines) == 0 {
@@ -147,6 +168,10 @@ func parse(out string) (r result) {
 	r.executions, _ = strconv.ParseInt(last[1], 10, 64) // only digits match; an overflow gives the maximum
 	r.interesting, _ = strconv.Atoi(last[2])
 	r.corpus, _ = strconv.Atoi(last[3])
+	if line := replayed.FindStringSubmatch(out); line != nil {
+		known, _ := strconv.ParseInt(line[1], 10, 64)
+		r.executions = max(0, r.executions-known)
+	}
 	return r
 }
 
@@ -160,6 +185,8 @@ func (c *campaign) table() string {
 		switch {
 		case !ran:
 			verdict = "not run"
+		case errors.Is(r.err, errNotFuzzed):
+			verdict = "**not fuzzed**"
 		case r.err != nil:
 			verdict = "**finding**"
 		}

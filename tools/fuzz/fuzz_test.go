@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -48,7 +49,10 @@ func TestCampaignGoesOnAfterAFinding(t *testing.T) {
 	if err != nil || fmt.Sprint(targets) != "[bad.FuzzBad broken.FuzzBroken good.FuzzGood]" {
 		t.Fatalf("targets %v (%v)", targets, err)
 	}
-	c := &campaign{targets: targets, length: 200 * time.Millisecond, atOnce: 2, cache: t.TempDir(), out: io.Discard}
+	c := &campaign{
+		targets: targets, length: 200 * time.Millisecond, enough: time.Minute, atOnce: 2, cache: t.TempDir(),
+		out: io.Discard,
+	}
 	err = c.run(context.Background())
 	if err == nil || !strings.Contains(err.Error(), "found it") || !strings.Contains(err.Error(), "undefined") {
 		t.Errorf("the campaign ends with %v", err)
@@ -64,10 +68,43 @@ func TestCampaignGoesOnAfterAFinding(t *testing.T) {
 	}
 }
 
+// slowTarget needs at least a second for its seeds.
+const slowTarget = `package slow
+
+import (
+	"testing"
+	"time"
+)
+
+func FuzzSlow(f *testing.F) {
+	for seed := range 100 {
+		f.Add(seed)
+	}
+	f.Fuzz(func(*testing.T, int) { time.Sleep(10 * time.Millisecond) })
+}
+`
+
+func TestATargetPassesOnlyAfterNewInputs(t *testing.T) {
+	workspace(t)
+	write(t, "slow/slow_test.go", slowTarget)
+	slow := target{dir: "slow", name: "FuzzSlow"}
+	c := &campaign{targets: []target{slow}, length: 200 * time.Millisecond, cache: t.TempDir(), out: io.Discard}
+	if err := c.run(t.Context()); !errors.Is(err, errNotFuzzed) || !strings.Contains(c.table(), "**not fuzzed**") {
+		t.Errorf("without a longer run, the campaign ends with %v:\n%s", err, c.table())
+	}
+	c.enough = time.Minute
+	if err := c.run(t.Context()); err != nil || c.results[slow].executions == 0 {
+		t.Errorf("with longer runs, the campaign ends with %v:\n%s", err, c.table())
+	}
+}
+
 func TestProgressIsRead(t *testing.T) {
 	out := "fuzz: elapsed: 3s, execs: 10 (3/sec), new interesting: 1 (total: 4)\nfuzz: elapsed: 6s, execs: 123456 (41115/sec), new interesting: 17 (total: 20)\nPASS\n"
 	if r := parse(out); r.executions != 123456 || r.interesting != 17 || r.corpus != 20 {
 		t.Errorf("read as %+v", r)
+	}
+	if r := parse("fuzz: gathering baseline coverage: 6/6 completed, now fuzzing\n" + out); r.executions != 123450 {
+		t.Errorf("with known inputs, read as %+v", r)
 	}
 	if r := parse("FAIL"); r != (result{}) {
 		t.Errorf("nothing is read as %+v", r)

@@ -9,6 +9,9 @@
 // command fails at the end. Interesting inputs stay in the cache (Go's own unless -cache names another), and the next
 // campaign continues from there.
 //
+// A target that spends all its time on known inputs runs again, four times as long. It fails if a run of a minute or
+// more tries no new input.
+//
 // It runs in the repository's root.
 package main
 
@@ -73,7 +76,9 @@ func run(ctx context.Context, args []string) error {
 	case *keep > 0:
 		return keepCorpora(targets, *cache, *keep)
 	}
-	c := &campaign{targets: targets, length: *length, atOnce: *atOnce, cache: *cache, out: os.Stdout}
+	c := &campaign{
+		targets: targets, length: *length, enough: time.Minute, atOnce: *atOnce, cache: *cache, out: os.Stdout,
+	}
 	failed := c.run(ctx)
 	table := c.table()
 	fmt.Print("\n", table)
