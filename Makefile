@@ -7,14 +7,8 @@ SHELL := /bin/bash
 .DELETE_ON_ERROR:
 MAKEFLAGS += --no-builtin-rules
 
-# The Go toolchain for all targets. `go` downloads it once. If the download fails, the installed Go is used.
-PINNED_GO := go1.27.3
-ifndef GOTOOLCHAIN
-export GOTOOLCHAIN := $(shell GOTOOLCHAIN=$(PINNED_GO) go version >/dev/null && echo $(PINNED_GO) || echo local)
-ifeq ($(GOTOOLCHAIN),local)
-$(warning $(PINNED_GO) is not available, so the installed Go is used; GOTOOLCHAIN=local skips the download)
-endif
-endif
+# Every target uses the installed Go. If that is too old, go reports it and downloads no other.
+export GOTOOLCHAIN := local
 
 # All targets share these settings, so that nothing is compiled twice. Only the race detector needs cgo.
 # DWARF takes an eighth of the time to compile and link, and stack traces and profiles do not need it. To keep it for a
@@ -55,9 +49,6 @@ IN_MEMORY := $(if $(TMPDIR),,$(shell findmnt -nbo AVAIL,OPTIONS /dev/shm 2>/dev/
 PROBE := internal/testing/testneed/packages.sh
 NAME_MISSING := export LACRE_MISSING="$$($(PROBE) missing $$($(PROBE) list test))"; \
 	name_missing() { \
-		if [ "$$(go env GOVERSION)" != $(PINNED_GO) ] && [ -z "$${REQUIRE_PROGRAMS:-}" ]; then \
-			printf '\nOne test needs $(PINNED_GO). To download and use it, set GOTOOLCHAIN=$(PINNED_GO).\n'; \
-		fi; \
 		if [ -n "$$LACRE_MISSING" ]; then \
 			printf '\nTests are skipped if their program is missing or too old. To run them, on Debian:\n'; \
 			echo "  apt-get install $$LACRE_MISSING"; \

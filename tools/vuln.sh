@@ -5,9 +5,6 @@
 # VULNDB_VERSION replaces the live database with that version of its source, the module golang.org/x/vulndb.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-# govulncheck asks for Go's version with modules off, which ignores GOTOOLCHAIN. An older Go on the PATH would then
-# make it reject the pinned standard library.
-PATH=$(go env GOROOT)/bin:$PATH
 
 not_checked() {
   echo "NOT CHECKED: $*" >&2

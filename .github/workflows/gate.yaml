@@ -27,7 +27,7 @@ jobs:
       - name: Let git use a clone that the runner's user owns
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Run the gate
-        run: env -u GOTOOLCHAIN .ci/run # the image's setting would override the pinned Go
+        run: .ci/run
 
   # These two jobs run only when they are started by hand. They have not run yet; see docs/testing.md#other-systems.
   macos:
@@ -42,7 +42,7 @@ jobs:
         with:
           go-version: '1.27'
       - name: Run the quick tests
-        run: env -u GOTOOLCHAIN make test # setup-go's setting would override the pinned Go
+        run: make test
 
   windows:
     if: github.event_name == 'workflow_dispatch'

@@ -25,7 +25,7 @@ jobs:
           apt-get update -q
           apt-get install -q -y --no-install-recommends python3-sphinx python3-myst-parser python3-sphinx-rtd-theme
       - name: Build the site and check its links
-        run: env -u GOTOOLCHAIN make docs # the image's setting would override the pinned Go
+        run: make docs
       - uses: actions/upload-pages-artifact@v4
         with:
           path: bin/site

@@ -16,7 +16,7 @@ func runMake(t *testing.T, args ...string) ([]byte, error) {
 	testshort.StartsProcesses(t)
 	command := exec.CommandContext(t.Context(), "make", args...)
 	command.Dir = "../../.."
-	command.Env = []string{"PATH=" + pathWith(t, "getconf", "grep"), "GOTOOLCHAIN=local", "TMPDIR=" + t.TempDir()}
+	command.Env = []string{"PATH=" + pathWith(t, "getconf", "grep"), "TMPDIR=" + t.TempDir()}
 	return command.CombinedOutput()
 }
 
@@ -30,7 +30,7 @@ func TestSuitesNameMissingPackagesBeforeTheyStart(t *testing.T) {
 
 func TestMakeTestEndsWithWhatToInstall(t *testing.T) {
 	optional := strings.Join(runScript(t, "list", "test"), " ")
-	advice := "GOTOOLCHAIN=go1.*apt-get install " + regexp.QuoteMeta(optional) + "\n"
+	advice := "apt-get install " + regexp.QuoteMeta(optional) + "\n"
 	out, err := runMake(t, "--silent", "test", "RUN_TIER=true")
 	if err != nil {
 		t.Errorf("make failed although the tests passed: %v", err)
@@ -42,6 +42,12 @@ func TestMakeTestEndsWithWhatToInstall(t *testing.T) {
 		t.Error("make succeeded although the tests failed")
 	}
 	wantMatch(t, out, advice)
+}
+
+func TestMakeUsesTheInstalledGo(t *testing.T) {
+	out, err := runMake(t, "--silent", "env")
+	check(t, err)
+	wantMatch(t, out, "^export GOTOOLCHAIN=local ")
 }
 
 func TestMakefileNamesKnownTargetsAndPackages(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -50,15 +49,6 @@ func Packages(t testing.TB, names ...string) {
 		t.Fatalf("REQUIRE_PROGRAMS is set, but these Debian packages are missing or too old: %s", missing)
 	}
 	skip(t, "these Debian packages are missing or too old: "+missing)
-}
-
-// Toolchain skips a test that uses the pinned version of Go, unless that version runs the test. If REQUIRE_PROGRAMS is
-// set, the test continues and may download the toolchain.
-func Toolchain(t testing.TB, version string) {
-	t.Helper()
-	if runtime.Version() != version && !required() {
-		skip(t, fmt.Sprintf("the test needs %s, but runs with %s", version, runtime.Version()))
-	}
 }
 
 func required() bool { return os.Getenv("REQUIRE_PROGRAMS") != "" }

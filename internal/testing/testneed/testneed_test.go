@@ -5,7 +5,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -87,28 +86,3 @@ func TestPackages(t *testing.T) {
 }
 
 // skipRecorder records a skip instead of ending the test.
-type skipRecorder struct {
-	testing.TB
-	skipped bool
-}
-
-func (r *skipRecorder) Skip(...any) { r.skipped = true }
-
-func TestToolchain(t *testing.T) {
-	t.Setenv("LACRE_SKIPPED", "")
-	for _, c := range []struct {
-		version, require string
-		wantSkip         bool
-	}{
-		{runtime.Version(), "", false},
-		{"go1.21.0", "", true},
-		{"go1.21.0", "1", false},
-	} {
-		t.Setenv("REQUIRE_PROGRAMS", c.require)
-		recorder := &skipRecorder{TB: t}
-		Toolchain(recorder, c.version)
-		if recorder.skipped != c.wantSkip {
-			t.Errorf("%+v: skipped is %t", c, recorder.skipped)
-		}
-	}
-}
