@@ -33,7 +33,7 @@ func newApproval(t *testing.T) *approval {
 	dir := t.TempDir()
 	in := func(name string) string { return filepath.Join(dir, name) }
 	network := in("network")
-	run(t, "demo", "--dir", network, "--meters", "1", "--passes", "1")
+	run(t, "demo", "--network", network, "--meters", "1", "--passes", "1")
 	run(t, "key", "new", in("maker.pem"), "--kind", "p256")
 	var book struct {
 		NetworkID string `json:"network_id"`

@@ -38,11 +38,11 @@ func network(t *testing.T) (dir string, replicas map[string]string) {
 	dir = filepath.Join(t.TempDir(), "network")
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	t.Cleanup(cancel)
-	if out, err := exec.CommandContext(ctx, lacre, "demo", "--dir", dir, "--meters", "2", "--passes",
+	if out, err := exec.CommandContext(ctx, lacre, "demo", "--network", dir, "--meters", "2", "--passes",
 		fmt.Sprint(passes)).CombinedOutput(); err != nil {
 		t.Fatalf("lacre demo: %v\n%s", err, out)
 	}
-	dev := exec.CommandContext(ctx, lacre, "dev", "--dir", dir)
+	dev := exec.CommandContext(ctx, lacre, "dev", "--network", dir)
 	var complaints bytes.Buffer
 	dev.Stderr = &complaints
 	out, err := dev.StdoutPipe()

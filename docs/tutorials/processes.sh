@@ -93,13 +93,12 @@ found() { # found LACRE: the four found a network, in the current directory; set
   done
 }
 equip() { # equip LACRE: the network runs; the algorithm is approved and installed, the meter north registered
-  # LACRE may be an older build, so this uses the old names of the "lacre statement" commands.
   quietly "$1" module test --out report.json
   quietly "$1" approval draft --network authority --notified-body inspection --manufacturer-key maker.pem --test-report report.json \
     --require 2 --of institute --of operator --of university --out approval.json
-  quietly "$1" approval sign approval.json --key inspection.pem --digest "$("$1" approval show approval.json --digest)" --out half.dsse
-  quietly "$1" approval sign half.dsse --key maker.pem --digest "$("$1" approval show half.dsse --digest)" --out approval.dsse
-  quietly "$1" approval submit approval.dsse --network authority
+  quietly "$1" statement sign approval.json --key inspection.pem --digest "$("$1" approval show approval.json --digest)" --out half.dsse
+  quietly "$1" statement sign half.dsse --key maker.pem --digest "$("$1" approval show half.dsse --digest)" --out approval.dsse
+  quietly "$1" statement submit approval.dsse --network authority
   quietly "$1" module install speed --network operator
   quietly "$1" meter keygen north --network operator
   quietly "$1" meter register north --network operator --key inspection.pem

@@ -100,7 +100,7 @@ func start() (*Site, error) {
 	// The demonstration leaves measurements of vehicles and of a charging car on the ledger. Its seed is fixed, so a
 	// test that needs a value uses meter-01. The vehicles at the meter "road" are random, and any one may be refused.
 	//nolint:gosec // the program under test.
-	if out, err := exec.Command(filepath.Join(Bin, "lacre"), "demo", "--dir", dir, "--meters", "2",
+	if out, err := exec.Command(filepath.Join(Bin, "lacre"), "demo", "--network", dir, "--meters", "2",
 		"--passes", "60").CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("lacre demo: %w\n%s", err, out)
 	}

@@ -35,7 +35,7 @@ SCHEMA
 
 expect() { # expect PATTERN PROGRAM FLAGS...: nothing is refuted, and the last step matches the pattern
   local code=0
-  "$2" approval verify approval.dsse --module gauge.wasm --report report.json --rerun "${@:3}" >steps || code=$?
+  "$2" approval verify approval.dsse --module gauge.wasm --test-report report.json --rerun "${@:3}" >steps || code=$?
   echo "$2: exit code $code"
   if [ "$code" != 2 ] || ! tail -n 2 steps | grep -E "$1"; then
     cat steps

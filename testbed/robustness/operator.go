@@ -74,7 +74,7 @@ func (o *operator) record(ctx context.Context, keys []string, draft ...string) e
 	}
 	// Submitting the same statement again returns its existing position.
 	return o.until(ctx, "recorded "+what, func(ctx context.Context) error {
-		_, err := o.lacre(ctx, "network", "change", "submit", signed, "--network", o.network.live())
+		_, err := o.lacre(ctx, "statement", "submit", signed, "--network", o.network.live())
 		return err
 	})
 }
@@ -98,7 +98,7 @@ func (o *operator) sign(ctx context.Context, draft string, keys ...string) (stri
 		return "", err
 	}
 	signed := strings.TrimSuffix(draft, ".json") + ".dsse"
-	args := []string{"network", "change", "sign", draft, "--digest", strings.TrimSpace(digest), "--network",
+	args := []string{"statement", "sign", draft, "--digest", strings.TrimSpace(digest), "--network",
 		o.network.live(), "--out", signed}
 	for _, key := range keys {
 		args = append(args, "--key", key)
@@ -152,7 +152,7 @@ func (o *operator) update(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	if _, err = o.lacre(ctx, "trust", "update", "--network", o.network.live(), "--from", node.Address, "--spki",
+	if _, err = o.lacre(ctx, "trust", "update", "--network", o.network.live(), "--server", node.Address, "--spki",
 		node.SPKI); err != nil {
 		return err
 	}

@@ -124,7 +124,7 @@ func (o *operator) draftRecovery(ctx context.Context, r *recovery, locks []lockS
 	var failures []error
 	for _, l := range locks {
 		made, err := o.draft(ctx,
-			append(slices.Clone(command), "--data", filepath.Join(o.network.NodeDir(l.Node), "data"))...)
+			append(slices.Clone(command), "--ledger", filepath.Join(o.network.NodeDir(l.Node), "data"))...)
 		if err != nil {
 			r.refused = append(r.refused, l.Node)
 			failures = append(failures, err)

@@ -105,14 +105,12 @@ also if a result was not recomputed, unless its raw vector has expired.`,
 	})
 	r.Flags(c)
 	f := c.Flags()
-	base.Alias(f, "ledger", "from")
 	f.StringVar(&r.tiles, "tiles", "", "`URL` or directory of static files to read the records from")
 	f.StringVar(&r.save, "save-tiles", "", "with --tiles: `directory` to save a copy of the files in")
 	f.StringVar(&r.cold, "cold", "",
 		"with a data directory: its cold `storage`, as given by cold.store in the replica's configuration")
 	f.Uint64Var(&r.since, "from-block", 0,
 		"first `block` whose raw vectors are checked and whose results are recomputed")
-	base.Alias(f, "from-block", "since")
 	base.ShareVar(f, &r.sample, "sample", 1, "share of measurements to recompute, such as 1%, in steps of 0.1%")
 	f.Uint64Var(&r.seed, "seed", 0, "`number` that selects the sample (default: random, shown in the report)")
 	f.StringVar(&r.repeat, "cross-check", "always",

@@ -79,7 +79,6 @@ replaced keys.`,
 	f := c.Flags()
 	f.Var(&r.first, "from", "first counter, or earliest capture time")
 	f.Var(&r.last, "until", "last counter (inclusive), or end of the period (exclusive)")
-	base.Alias(f, "until", "to")
 	r.StateFlags(c, "lacre-completeness.state", "continue from the saved state")
 	f.StringVarP(&r.out, "out", "o", "", "`file` to write; .1, .2 and so on are appended if several files are needed")
 	base.Rare(c, "state", "resume")

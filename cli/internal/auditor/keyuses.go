@@ -58,7 +58,6 @@ or the ledger ends under replaced keys.`,
 	replayFlags(a, c, &r.ReplayRun)
 	f := c.Flags()
 	base.MomentVar(f, &r.since, "from", "earliest block time")
-	base.Alias(f, "from", "since")
 	f.BoolVar(&r.csv, "csv", false, "print CSV instead of text")
 	r.StateFlags(c, "lacre-key-uses.state", "continue from the saved state")
 	a.Summarising(c)

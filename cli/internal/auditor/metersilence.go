@@ -67,7 +67,6 @@ ledger ends under replaced keys.`,
 	replayFlags(a, c, &r.ReplayRun)
 	f := c.Flags()
 	base.DurationVar(f, &r.longer, "silent", 10*time.Minute, "list meters that sent nothing for longer than this")
-	base.Alias(f, "silent", "longer")
 	base.MomentVar(f, &r.From, "from", "also list periods of silence that ended after this time")
 	return a.Summarising(c)
 }

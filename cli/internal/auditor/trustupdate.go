@@ -2,7 +2,6 @@ package auditor
 
 import (
 	"bytes"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -15,7 +14,7 @@ import (
 func newTrustUpdate(a *base.App) *cobra.Command {
 	var t base.Target
 	var f base.TrustFlags
-	var configurations, from string
+	var configurations string
 	c := a.Reading(&cobra.Command{
 		Use:   "update",
 		Short: "Extend a trust bundle with newer configurations",
@@ -35,11 +34,6 @@ configurations contradict the bundle; 2 if they are older than the bundle. With
   lacre trust update --configurations configurations --trust trust`,
 		Args: base.Exactly(0),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if c.Flags().Changed("from") {
-				if err := takeFrom(c, from); err != nil {
-					return err
-				}
-			}
 			path, before, after, err := t.ExtendTrust(c.Context(), &f, configurations)
 			if err != nil {
 				return err
@@ -52,24 +46,8 @@ configurations contradict the bundle; 2 if they are older than the bundle. With
 	f.Flags(c)
 	c.Flags().StringVar(&configurations, "configurations", "",
 		"read the \"configurations\" `file` of an earlier update instead of asking a replica")
-	c.Flags().StringVar(&from, "from", "", "old name of --server and of --configurations")
-	if err := c.Flags().MarkHidden("from"); err != nil {
-		panic(err)
-	}
 	base.IgnoredWith(c, "configurations", "server", "spki", "as", "timeout")
 	return c
-}
-
-// takeFrom maps the deprecated --from to --configurations if it names a file, and to --server otherwise.
-func takeFrom(c *cobra.Command, from string) error {
-	name := "server"
-	if info, err := os.Stat(from); err == nil && !info.IsDir() {
-		name = "configurations"
-	}
-	if err := c.Flags().Set(name, from); err != nil {
-		return base.WrongFlag(c, err)
-	}
-	return base.CheckGiven(c)
 }
 
 func printTrustUpdate(a *base.App, path string, before, after *trust.Bundle) error {

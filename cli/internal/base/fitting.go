@@ -42,7 +42,6 @@ func (t *Fitting) ParameterFlags(f *pflag.FlagSet) {
 		"(repeat; default: try several values)")
 	f.Int64SliceVar(&t.parameters, "values", nil,
 		"with --recording: all module parameters as integers, in schema order")
-	Alias(f, "values", "parameters")
 }
 
 // Given returns the parameter values from the command line, or nil if there are none.

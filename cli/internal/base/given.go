@@ -65,7 +65,7 @@ func WatchLimits(c *cobra.Command) {
 			return
 		}
 		switch value := f.Value.(type) {
-		case pflag.SliceValue, *oldName: // they keep all their values
+		case pflag.SliceValue: // it keeps all its values
 		case *datedValue:
 			value.Value = &watchedValue{Value: value.Value}
 		default:
@@ -86,8 +86,6 @@ func CheckGiven(c *cobra.Command) (err error) {
 
 func checkGiven(flag string, value pflag.Value) error {
 	switch v := value.(type) {
-	case *oldName: // the current name is checked separately
-		return nil
 	case *datedValue:
 		return checkGiven(flag, v.Value)
 	case pflag.SliceValue:

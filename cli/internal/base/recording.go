@@ -61,7 +61,6 @@ type RecordingFlags struct {
 // Flags declares the flags for recordings. files and rate are the help texts of --recording and --rate.
 func (r *RecordingFlags) Flags(f *pflag.FlagSet, files, rate string) {
 	f.StringArrayVar(&r.Files, "recording", nil, files)
-	Alias(f, "recording", "csv")
 	f.Float64Var(&r.Options.RateHz, "rate", 0, rate)
 	f.Float64SliceVar(&r.Options.Scales, "scale", nil, "samples per unit of the file, one number for all columns or one "+
 		"for each, as in 90,1000 (default: from the file)")

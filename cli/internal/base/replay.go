@@ -55,7 +55,6 @@ func (r *ReplayRun) Flags(c *cobra.Command) {
 func (r *ReplayRun) Period(f *pflag.FlagSet) {
 	MomentVar(f, &r.From, "from", "earliest block time")
 	MomentVar(f, &r.Until, "until", "end of the period, not included")
-	Alias(f, "until", "to")
 }
 
 // StateFlags declares --state and --resume.

@@ -36,7 +36,7 @@ func TestBenchAgeCoversEveryCommand(t *testing.T) {
 	var walk func(c *cobra.Command)
 	walk = func(c *cobra.Command) {
 		isGroup := c.HasSubCommands() && !c.HasAvailableLocalFlags()
-		if c.Runnable() && !isGroup && !covered[c] && !replaced(c) {
+		if c.Runnable() && !isGroup && !covered[c] {
 			t.Errorf("%q is missing from cli/internal/agebench/steps.go: add it to steps if it reads a ledger, "+
 				"else to NotTimed", c.CommandPath())
 		}

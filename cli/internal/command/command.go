@@ -120,9 +120,6 @@ set LACRE_STRICT=1, so that exit code 0 means that a value may be used.`,
 		if err := checkSystem(c, runtime.GOOS); err != nil {
 			return err
 		}
-		if err := base.ResolveAliases(c); err != nil {
-			return err
-		}
 		if err := base.CheckGiven(c); err != nil { // first, because ResolveDates sets flags again
 			return err
 		}

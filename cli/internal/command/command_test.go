@@ -1,7 +1,6 @@
 package command
 
 import (
-	"cmp"
 	"strings"
 	"testing"
 
@@ -32,7 +31,7 @@ func TestHelpIsComplete(t *testing.T) {
 		for _, child := range c.Commands() {
 			visit(child)
 		}
-		path := cmp.Or(c.Annotations[base.ReplacedBy], c.CommandPath())
+		path := c.CommandPath()
 		if c.Short == "" {
 			t.Errorf("%s has no summary", path)
 		}
@@ -56,45 +55,6 @@ func TestHelpIsComplete(t *testing.T) {
 	for _, c := range root.Commands() {
 		if c.GroupID == "" && c.Runnable() && !c.Hidden && c.Name() != "version" {
 			t.Errorf("lacre --help lists %q in no group of users", c.Name())
-		}
-	}
-}
-
-// replaced reports whether c is a hidden old form of another command.
-func replaced(c *cobra.Command) bool { return c.Annotations[base.ReplacedBy] != "" }
-
-// Each old form is hidden and has the flags of the visible command that replaces it. No help text names an old form.
-func TestOldFormsAreHidden(t *testing.T) {
-	root := newRoot(&base.App{})
-	var old []string
-	var help strings.Builder
-	var visit func(c *cobra.Command)
-	visit = func(c *cobra.Command) {
-		for _, child := range c.Commands() {
-			visit(child)
-		}
-		help.WriteString(c.Long + " " + c.Example + " " + c.Flags().FlagUsages() + " ")
-		if !replaced(c) {
-			return
-		}
-		old = append(old, c.CommandPath())
-		path := c.Annotations[base.ReplacedBy]
-		visible, _, err := root.Find(strings.Fields(path)[1:])
-		if err != nil || visible.CommandPath() != path || visible.Hidden || !c.Hidden {
-			t.Fatalf("%s must be hidden, and %s visible: %v", c.CommandPath(), path, err)
-		}
-		if got, want := c.Flags().FlagUsages(), visible.Flags().FlagUsages(); got != want {
-			t.Errorf("%s has the flags\n%s\n%s has\n%s", c.CommandPath(), got, path, want)
-		}
-	}
-	visit(root)
-	if len(old) != 7 {
-		t.Errorf("the old forms are %q, want 7", old)
-	}
-	text := strings.Join(strings.Fields(help.String()), " ")
-	for _, path := range old {
-		if strings.Contains(text, path) {
-			t.Errorf("a help text names the old form %q", path)
 		}
 	}
 }

@@ -19,7 +19,8 @@ func TestEmptyTrustFlagsAreRefused(t *testing.T) {
 	for _, args := range [][]string{
 		{"receipt", "verify", "r", "--trust", "t", "--pin", ""},
 		{"receipt", "verify", "r", "--trust="},
-		{"audit", "--from", ""}, {"audit", "--network", ""}, {"account", "--ledger", ""}, {"trust", "update", "--from", ""},
+		{"audit", "--ledger", ""}, {"audit", "--network", ""}, {"account", "--ledger", ""},
+		{"trust", "update", "--server", ""}, {"trust", "update", "--configurations", ""},
 		{"trust", "show", "--server", "127.0.0.1:1", "--spki", ""}, {"table", "list", "--network-id", ""},
 		{"statement", "sign", "a", "--key", "k", "--digest", ""}, {"approval", "verify", "a", "--genesis", ""},
 		{"ledger", "restore", "b", "--config", "c", "--network-id", ""},
@@ -35,13 +36,9 @@ func TestEmptyTrustFlagsAreRefused(t *testing.T) {
 	}
 }
 
-// eachFlag visits the flags of all commands, except old names.
+// eachFlag visits the flags of all commands.
 func eachFlag(c *cobra.Command, visit func(*cobra.Command, *pflag.Flag)) {
-	c.Flags().VisitAll(func(f *pflag.Flag) {
-		if !strings.HasPrefix(f.Usage, "old name of") {
-			visit(c, f)
-		}
-	})
+	c.Flags().VisitAll(func(f *pflag.Flag) { visit(c, f) })
 	for _, child := range c.Commands() {
 		eachFlag(child, visit)
 	}

@@ -45,7 +45,6 @@ func TestMistypedCommandLines(t *testing.T) {
 		{"version --jsno", base.ExitUsage, `unknown flag: --jsno; did you mean "--json"?`},
 		{"version -json", base.ExitUsage, `did you mean "--json"?`},
 		{"version --colour", base.ExitUsage, "unknown flag: --colour\n"},
-		{"dev --dirr x", base.ExitUsage, "unknown flag: --dirr\n"}, // an old name is not suggested
 		{"meter shwo road --json", base.ExitUsage, `has no command "shwo"; did you mean "show"?`},
 		{"audit reprot", base.ExitUsage, `has no command "reprot"; did you mean "report"?`},
 		{"notaton", base.ExitUsage, `did you mean "notation"?`},

@@ -67,7 +67,7 @@ func TestABatchIsComparedWithFewProofs(t *testing.T) {
 			"sign":    {"--online", "--genesis", at("genesis"), "--key", at("key"), "--digest", b.Digest().String()},
 			"redraft": nil,
 		} {
-			code, stdout, stderr := lacre(slices.Concat([]string{"approval", name}, where, flags)...)
+			code, stdout, stderr := lacre(slices.Concat([]string{"statement", name}, where, flags)...)
 			if code != base.ExitOK || !strings.Contains(stdout+stderr, "according to the certified block") {
 				t.Fatalf("%s of %d meters: code %d\n%s", name, meters, code, stderr)
 			}

@@ -56,11 +56,9 @@ func TestLargeFilesAreRefusedByTheirSize(t *testing.T) {
 		{"meter", "conformance", large},
 		{"module", "inspect", large},
 		{"module", "lower", large, "--out", at("out")},
-		{"module", "run", large, "--schema", draft, "--csv", draft, "--rate", "1"},
+		{"module", "run", large, "--schema", draft, "--recording", draft, "--rate", "1"},
 		{"module", "test", large},
 		{"network", "change", "show", large},
-		append([]string{"network", "change", "sign", large}, key...),
-		{"network", "change", "submit", large},
 		{"network", "draft", large, "--name", "roads.example", "--notified-body", "x=" + public, "--out", at("out")},
 		{"network", "show", large},
 		{"network", "sign", large, "--key", at("a"), "--out", at("out")},
@@ -77,8 +75,8 @@ func TestLargeFilesAreRefusedByTheirSize(t *testing.T) {
 		{"recovery", "lock", large, "--out", at("out")},
 		{"recovery", "apply", large, draft},
 		{"network", "learn", large, "--network", dir},
-		{"node", "register", large, "--out", at("out")},
-		{"node", "renew-tls", large, "x", "--tls-key", at("a"), "--out", at("out")},
+		{"node", "register", large, "--draft", at("out")},
+		{"node", "renew-tls", large, "x", "--tls-key", at("a"), "--draft", at("out")},
 		{"module", "install", large},
 		{"receipt", "code", large},
 		{"receipt", "renew", large},
@@ -86,7 +84,7 @@ func TestLargeFilesAreRefusedByTheirSize(t *testing.T) {
 		{"receipt", "verify", draft, "--authorities", draft, "--retirements", large},
 		{"receipt", "report", large, "--out", at("out")},
 		{"table", "consider", large, "150"},
-		{"table", "draft", large, "--valid-from", "2030-01-01", "--out", at("out")},
+		{"table", "draft", large, "--from", "2030-01-01", "--out", at("out")},
 		{"trust", "replace", dir, large, "--pin", digest},
 		{"trust", "show", "--trust", large},
 		{"witness", "verify", large},
@@ -131,7 +129,7 @@ func takingFiles(c *cobra.Command) (paths []string) {
 		"lacre bench table", "lacre evidence put", "lacre meter send", "lacre ocmf import", // need a network before they read it
 		"lacre ocmf stations", // like import, and it reads a log of any size as a stream
 	}
-	if strings.Contains(c.Use, "FILE") && !replaced(c) && !slices.Contains(elsewhere, c.CommandPath()) {
+	if strings.Contains(c.Use, "FILE") && !slices.Contains(elsewhere, c.CommandPath()) {
 		paths = append(paths, c.CommandPath())
 	}
 	for _, child := range c.Commands() {

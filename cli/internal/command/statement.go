@@ -22,17 +22,18 @@ Each takes three steps, which may happen on three machines:
            text to sign; it usually asks the network for the next number
   sign     needs the keys and no connection
   submit   needs a connection and no key`,
-	}, append([]*cobra.Command{statements.NewShow(a)}, statementCommands(a)...)...)
-}
-
-// statementCommands returns the commands of "lacre statement" that "lacre approval" has as old forms.
-func statementCommands(a *base.App) []*cobra.Command {
-	return []*cobra.Command{statements.NewSign(a), statements.NewPending(a),
-		statements.NewMerge(a), statements.NewRedraft(a), statements.NewSubmit(a)}
+	},
+		statements.NewShow(a),
+		statements.NewSign(a),
+		statements.NewPending(a),
+		statements.NewMerge(a),
+		statements.NewRedraft(a),
+		statements.NewSubmit(a),
+	)
 }
 
 func newApproval(a *base.App) *cobra.Command {
-	c := base.Group(&cobra.Command{
+	return base.Group(&cobra.Command{
 		Use:   "approval",
 		Short: "Type approvals: draft, list, verify",
 		Long: `A type approval says that a module may compute measured values. It is an in-toto
@@ -49,9 +50,4 @@ manufacturer. Draft it here, then use "lacre statement sign" and
 		statements.NewApprovalVerify(a),
 		statements.NewApprovalExport(a),
 	)
-	for _, old := range statementCommands(a) {
-		old.Aliases = nil // "list" is another command here
-		c.AddCommand(base.Replaced("statement", old))
-	}
-	return c
 }

@@ -24,9 +24,8 @@ var judgingCommands = []string{
 
 // plainCommands show no measured value and no sum of such values. Their purpose is not a verdict on a check.
 var plainCommands = []string{
-	"account list", "approval doubt", "approval draft", "approval export", "approval list", "approval merge",
-	"approval pending", "approval redraft", "approval show", "approval sign", "approval status", "approval submit",
-	"attack list", "attack show", "bench", "bench age", "bench audit", "bench endorsers", "bench feed",
+	"account list", "approval doubt", "approval draft", "approval export", "approval list", "approval show",
+	"approval status", "attack list", "attack show", "bench", "bench age", "bench audit", "bench endorsers", "bench feed",
 	"bench grid", "bench overload", "bench plan", "bench table", "bundle get", "canary prepare",
 	"certificate issue", "certificate list", "certificate new-ca", "certificate show", "config example",
 	"config list", "config show", "counterproof", "daily list", "daily outliers", "daily write", "dev", "dev kill",
@@ -36,7 +35,7 @@ var plainCommands = []string{
 	"meter doubt", "meter enrol", "meter history", "meter keygen", "meter list", "meter outbox", "meter parameters",
 	"meter register", "meter rollover", "meter show", "meter status", "module export", "module get",
 	"module install", "module list", "module lower", "module new", "module show", "network assemble",
-	"network backup", "network change draft", "network change show", "network change sign", "network change submit",
+	"network backup", "network change draft", "network change show",
 	"network draft", "network expire draft", "network expire list", "network learn", "network list",
 	"network restore", "network show", "network sign", "network sync", "network wait", "node list", "node new",
 	"node register", "node renew-tls", "node revoke", "node show", "ocmf key", "ocmf simulate", "ocmf stations",

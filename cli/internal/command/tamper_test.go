@@ -52,7 +52,7 @@ func TestATrustBundleThatIsNotThePinnedOneIsRefused(t *testing.T) {
 	commands := map[string][]string{
 		"trust show":     {"trust", "show"},
 		"receipt verify": {"receipt", "verify", filepath.Join(dir, "receipt")},
-		"audit":          {"audit", "--from", dir},
+		"audit":          {"audit", "--ledger", dir},
 	}
 	run := func(args []string, content []byte) (code int, says string) {
 		t.Helper()

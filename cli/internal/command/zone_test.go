@@ -19,7 +19,7 @@ func TestDaysBeginInTheirZone(t *testing.T) {
 	}{
 		{"--from 2026-03-29 --until 2026-03-30", "2026-03-29T00:00:00Z", 24},
 		{"--from 2026-03-29 --until 2026-03-30 --zone Europe/Berlin", "2026-03-28T23:00:00Z", 23},
-		{"--zone Europe/Berlin --from 2026-10-25 --to 2026-10-26", "2026-10-24T22:00:00Z", 25},
+		{"--zone Europe/Berlin --from 2026-10-25 --until 2026-10-26", "2026-10-24T22:00:00Z", 25},
 		{"--zone America/Sao_Paulo --from 2018-11-04 --until 2018-11-05", "2018-11-04T03:00:00Z", 23}, // no midnight
 		{"--zone America/Sao_Paulo --from 2018-02-17 --until 2018-02-18", "2018-02-17T02:00:00Z", 25},
 		{"--zone America/Havana --from 2023-11-05 --until 2023-11-06", "2023-11-05T04:00:00Z", 25}, // two midnights

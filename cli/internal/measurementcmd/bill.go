@@ -94,7 +94,6 @@ to decide. With --strict, 1 also if a billed value may not be used.`,
 	base.MomentVar(f, &r.from, "from", "beginning of the period (default: the meter's first reading)")
 	base.MomentVar(f, &r.until, "until", "end of the period, exclusive (default: the meter's newest reading)")
 	base.ValuesVar(c, &r.values, "sum", "`name` of a value to sum (repeatable; default: all energy values)")
-	base.Alias(f, "sum", "value")
 	f.BoolVar(&r.csv, "csv", false, "print CSV instead of text")
 	f.StringVar(&r.every, "every", "",
 		"`length` of the steps: day, month, 1h, or minutes such as 15m (default: no steps)")

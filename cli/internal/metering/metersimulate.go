@@ -87,7 +87,6 @@ parameters, so a simulation cannot show that those are right.
 	f.IntVar(&passes, "passes", 10, "`number` of measurements")
 	f.Float64SliceVar(&values, "value", nil,
 		"true `values` to simulate, such as speeds in km/h, used in turn (default: see the full help)")
-	base.Alias(f, "value", "speed")
 	f.Uint64Var(&seed, "seed", 0, "`seed` of the simulation (default: a random one, printed)")
 	f.StringVar(&fault, "fault", "", "`name` of a fault to inject into every signal")
 	f.Float64Var(&severity, "severity", 1, "`severity` of the fault, from 0 (invisible) to 1 (gross)")

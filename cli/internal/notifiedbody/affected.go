@@ -88,8 +88,6 @@ meter has not been heard from since --until.`,
 		"verification `certificate` that covered the measurements, or the digest of its statement")
 	base.MomentVar(f, &r.question.FromUnixNano, "from", "start of the period")
 	base.MomentVar(f, &r.question.UntilUnixNano, "until", "end of the period, not included")
-	base.Alias(f, "until", "to")
-	base.Alias(f, "ledger", "data")
 	f.StringVar(&r.Owners, "owners", "", "CSV `file` of METER,OWNER")
 	f.BoolVar(&r.csv, "csv", false, "print CSV instead of text")
 	f.StringVarP(&r.out, "out", "o", "", "`file` to add the rows to, with --csv or --json")

@@ -124,8 +124,6 @@ func (d *approvalDraft) termFlags(f *pflag.FlagSet) {
 		"the manufacturer's public key in hexadecimal, as \"lacre key show\" prints it, instead of --manufacturer-key")
 	base.TimeVar(f, &d.validFrom, "from", "first capture time that the approval covers (default: an hour ago)")
 	base.TimeVar(f, &d.validUntil, "until", "end of the approval's validity, not included (default: in ten years)")
-	base.Alias(f, "from", "valid-from")
-	base.Alias(f, "until", "valid-until")
 	f.StringVar(&d.report, "test-report", "", "`file` of the report from \"lacre module test --out FILE\"; the "+
 		"approval includes its SHA-256")
 	f.IntVar(&d.require, "require", 2, "how many of the --of organisations must endorse a measurement")

@@ -66,7 +66,6 @@ indistinguishable from real traffic, use recordings from the meter itself
 		"`file` of the meter's module, or "+base.ModuleNames()+" (default: the meter's, if it "+
 			"is built in)")
 	f.IntVar(&p.vectors, "passes", 10, "number of simulated signals, at most 256")
-	base.Alias(f, "passes", "vectors")
 	f.Uint64Var(&p.seed, "seed", 0, "seed of the simulated passes (default: a random one)")
 	p.recording.Flags(f, "file of one recording, instead of a simulated one (repeat)",
 		"rows per second of the recordings, in Hz")

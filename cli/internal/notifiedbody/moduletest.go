@@ -131,10 +131,8 @@ func (m *moduleTest) flags(c *cobra.Command) {
 	f.Uint64Var(&m.seed, "seed", 0, "seed of the simulated passes (default: the seed of the published figures)")
 	f.StringVarP(&m.out, "out", "o", "", "`file` for the report, in JSON")
 	f.StringVar(&m.page, "html", "", "`file` for the report as a web page")
-	base.Alias(f, "html", "page")
 	f.StringVar(&m.resume, "state", "",
 		"`file` that saves progress, so that the test can be resumed")
-	base.Alias(f, "state", "resume")
 	f.StringVar(&m.schema, "schema", "", "JSON `file` that explains the module's parameters, values and refusals, or "+
 		"an approval with the same schema: compare the module's results with it")
 	f.Uint64Var(&m.fuelLimit, "fuel-limit", instrument.Default().Current().FuelLimit,

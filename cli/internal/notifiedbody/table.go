@@ -63,7 +63,6 @@ replaces every version that would begin at the same time or later.`,
 	}
 	d.Target.Flags(c)
 	base.MomentVar(c.Flags(), &from, "from", "first capture time to which the version applies")
-	base.Alias(c.Flags(), "from", "valid-from")
 	c.Flags().StringVarP(&d.Out, "out", "o", "", "`file` to write (default: stdout)")
 	return c
 }

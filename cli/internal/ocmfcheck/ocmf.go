@@ -112,7 +112,6 @@ func toneOf(report *charging.Report) screen.Tone {
 func chargingKeyFlag(c *cobra.Command, key *string) {
 	c.Flags().StringVar(key, "public-key", "",
 		"the station's public `key`, or a file containing it (default: the key included with the record)")
-	base.Alias(c.Flags(), "public-key", "key")
 }
 
 // chargingKey parses text as a public key or the name of a key file. It returns nil if text is empty.

@@ -83,8 +83,6 @@ but the backup of the ledger is complete.`,
 	c.Flags().StringVarP(&to, "out", "o", "", "`directory` of the backup")
 	c.Flags().StringVar(&cold, "cold", "", "cold `storage` of the replica, whose objects are copied too")
 	base.TimestampsFlag(c.Flags(), &stamps)
-	base.Alias(c.Flags(), "ledger", "from")
-	base.Alias(c.Flags(), "out", "to")
 	p.Flags(c)
 	return c
 }

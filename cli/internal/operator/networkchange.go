@@ -40,8 +40,7 @@ keys of new notified bodies. One organisation then submits it. Use
 A new configuration takes effect when the old and the new replicas have
 certified it, each with their quorum (rule C6). Afterwards run
 "lacre trust update" to extend the trust bundle.`,
-	}, newNetworkChangeDraft(a), newNetworkChangeShow(a),
-		base.Replaced("statement", statements.NewSign(a)), base.Replaced("statement", statements.NewSubmit(a)))
+	}, newNetworkChangeDraft(a), newNetworkChangeShow(a))
 }
 
 // changeDraft is the command line of `network change draft`.

@@ -19,7 +19,6 @@ func (d *changeDraft) keepFlags(f *pflag.FlagSet) {
 	f.BoolVar(&d.keepOwn, "keep-own", false, "keep the nodes whose TLS keys are in the --network directory")
 	f.StringArrayVar(&k.Nodes, "keep-node", nil,
 		"`id` of a node to keep when its organisation gets a new root key; its other nodes end (repeat)")
-	base.Alias(f, "keep-node", "keep")
 	f.StringVar(&k.All, "keep-all", "", "keep all listed nodes; give the fingerprint of the list that you checked")
 	f.BoolVar(&k.None, "keep-none", false, "keep none of the listed nodes")
 }

@@ -43,7 +43,6 @@ func (d *nodeDraft) flags(c *cobra.Command) {
 	f.Uint64Var(&d.sequence, "sequence", 1, "with --network-id: number of this statement about the node")
 	base.DigestVar(f, &d.predecessor, "predecessor", "with --network-id: digest of the previous statement")
 	f.StringVar(&d.out, "draft", "", "write the unsigned statement to this new file, and submit nothing")
-	base.Alias(f, "draft", "out")
 	base.Rare(c, "network-id", "sequence", "predecessor")
 	base.OnlyWith(c, "network-id", "sequence", "predecessor")
 	base.IgnoredWith(c, "draft", "passphrase-file")

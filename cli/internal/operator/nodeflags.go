@@ -32,7 +32,6 @@ func (n nodeFlags) flags(f *pflag.FlagSet, id, more string) {
 		n[role] = new([]string)
 		f.StringArrayVar(n[role], name, nil, "`address` of "+what+more+": "+id+"HOST"+ports)
 	}
-	base.Alias(f, nodeFlag(recordv1.Role_ROLE_APPROVAL), "approval")
 }
 
 // nodeFlag returns the flag name for a role. It avoids --approval, which elsewhere means the file of an approval.

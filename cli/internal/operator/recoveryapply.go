@@ -65,6 +65,5 @@ replica with the new keys. Once started, it fetches the ledger from the others.`
 	})
 	c.Flags().BoolVar(&rejoin, "rejoin", false,
 		"for a replica whose newest block differs: move its data aside and recreate it")
-	base.Alias(c.Flags(), "rejoin", "anew")
 	return c
 }

@@ -56,7 +56,6 @@ pass to the others. Review the output before you pass it on.`,
 	d.Flags(c)
 	f := c.Flags()
 	f.StringVar(&d.ledger, "ledger", "", "data `directory` of the stopped replica that has the newest block")
-	base.Alias(f, "ledger", "data")
 	f.StringVar(&d.cold, "cold", "", "cold `storage` of that replica, as its configuration names it")
 	f.StringVarP(&d.out, "out", "o", "", "new `file` to write")
 	f.Uint32Var(&d.quorum, "quorum", 0, "number of cosignatures that a certificate needs (default: the smallest that "+

@@ -102,7 +102,6 @@ statement.`,
 	c.Flags().BoolVar(&alone, "digest", false, "print only the digest")
 	j.Target.Flags(c)
 	c.Flags().BoolVar(&j.online, "online", false, "compare with the certified ledger (needs a connection)")
-	base.Alias(c.Flags(), "online", "follow")
 	compare.flags(c.Flags())
 	EnrolmentFlags(c.Flags(), &chips)
 	testReportFlag(c.Flags(), &testReport)

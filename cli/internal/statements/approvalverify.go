@@ -74,7 +74,6 @@ Exit code: 0 verified; 1 refuted; 2 something could not be checked.`,
 	f := c.Flags()
 	f.StringVar(&v.module, "module", "", "`file` of the module, or "+base.ModuleNames())
 	f.StringVar(&v.report, "test-report", "", "`file` of the type test's report")
-	base.Alias(f, "test-report", "report")
 	f.StringVar(&v.reference, "reference", "", "with --rerun: the reference `table`, unless --recording includes it")
 	f.BoolVar(&v.rerun, "rerun", false, "run the type test again")
 	f.BoolVar(&v.full, "full", false, "with --rerun: the whole type test")

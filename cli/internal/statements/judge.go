@@ -34,7 +34,6 @@ func (j *Judging) Flags(c *cobra.Command) {
 		"the `file` \"configurations\" from a network directory, which lists keys added since the genesis")
 	f.BoolVar(&j.online, "online", false,
 		"check against the configuration in force on the certified ledger (needs a connection)")
-	base.Alias(f, "online", "follow")
 	base.IgnoredWith(c, "online", "configurations")
 }
 

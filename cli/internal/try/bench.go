@@ -76,7 +76,6 @@ Exit code: 0 on success; 1 if a measurement was lost, refused or wrong.`,
 	f.Float64Var(&o.Rate, "per-second", 0,
 		"measurements per second, even if the network falls behind; with 0, each client "+
 			"waits for a response before sending again")
-	base.Alias(f, "per-second", "rate")
 	base.ShareVar(f, &o.Backlog, "backlog", 0,
 		"share of clients that repeatedly lose their connection, such as 10%")
 	base.DurationVar(f, &o.Outage, "outage", o.Outage, "with --backlog: how long each client is disconnected")
@@ -138,19 +137,16 @@ func networkFlags(c *cobra.Command, o *stick.Options) {
 	base.DurationVar(f, &o.Warmup, "warmup", o.Warmup, "minimum duration of the load before the measured window")
 	base.DurationVar(f, &o.Drain, "drain", o.Drain, "how long to wait for responses after the measured window")
 	f.StringVar(&o.Meters, "kind", o.Meters, "key `type` of the meters: ed25519, p256 or mixed")
-	base.Alias(f, "kind", "meters")
 	instrumentVar(f, &o.Instrument)
 	f.IntVar(&o.Channels, "channels", o.Channels, "number of channels in each raw signal")
 	f.IntVar(&o.Samples, "samples", o.Samples, "number of samples per channel, covering 512 ms")
 	f.StringVar(&o.Encoding, "encoding", o.Encoding,
 		"`encoding` of raw signals: rice (compact, as in the SDK) or int16")
 	f.IntVar(&o.Profiles, "vehicles", o.Profiles, "number of different simulated vehicles")
-	base.Alias(f, "vehicles", "profiles")
 	f.Uint64Var(&o.Seed, "seed", o.Seed, "seed of the simulated vehicles")
 	f.BoolVar(&o.Stages, "stages", o.Stages,
 		"break down CPU time by stage (reduces the rate by about 1 %)")
 	f.StringVar(&o.Dir, "network", "", "empty `directory` for the network (default: a temporary one)")
-	base.Alias(f, "network", "dir")
 	f.BoolVar(&o.Keep, "keep", false, "keep the directory, with the data and logs of the nodes")
 	f.StringVar(&o.ProfileDir, "profile", "", "`directory` for the CPU profiles of the nodes")
 	base.Rare(c, "replicas", "endorsers", "warmup", "drain", "kind", "instrument", "channels", "samples",

@@ -52,7 +52,6 @@ Fewer than 192 samples cannot hold a vehicle, so the results are refusals.`,
 		"time between blocks while the replica is busy, up to 500ms; a negative value disables pacing")
 	f.IntVar(&o.InFlight, "in-flight", o.InFlight, "number of concurrent submissions")
 	f.StringVar(&o.Dir, "network", "", "empty `directory` for the network (default: a temporary one)")
-	base.Alias(f, "network", "dir")
 	f.BoolVar(&o.Keep, "keep", false, "keep the directory")
 	return c
 }
@@ -76,12 +75,7 @@ Endorsers limit the second computation to 5 % of the machine's time
   lacre bench audit /tmp/large --cross-check budgeted --profile audit.pprof --json`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if c.Flags().Changed("sample") {
-				if c.Flags().Changed("sample-permille") {
-					return base.Usage("--sample-permille is the old form of --sample: give --sample alone")
-				}
-				o.Sample = int(math.Round(sample * 1000))
-			}
+			o.Sample = int(math.Round(sample * 1000))
 			o.Dir, o.Progress = args[0], a.Err
 			return runBench(c.Context(), a, o, stick.Audit, func(r *stick.AuditReport) error {
 				return failed(r.Failed(), "the ledger is %s", r.Verdict)
@@ -93,8 +87,6 @@ Endorsers limit the second computation to 5 % of the machine's time
 		"when to repeat a computation on the second engine: always, budgeted or never")
 	base.ShareVar(f, &sample, "sample", float64(o.Sample)/1000,
 		"share of measurements to recompute, such as 1%, in steps of 0.1%")
-	f.IntVar(&o.Sample, "sample-permille", o.Sample, "old form of --sample, in thousandths")
-	f.Lookup("sample-permille").Hidden = true
 	f.StringVar(&o.Profile, "profile", "", "`file` for the CPU profile of the audit")
 	return c
 }

@@ -84,13 +84,11 @@ Exit code: 0 on success; 1 if a measurement was lost, refused or wrong during
 	f := c.Flags()
 	f.IntVar(&d.Meters, "meters", 0, "number of meters")
 	f.Float64Var(&d.PerDay, "per-day", d.PerDay, "measurements per meter per day")
-	base.Alias(f, "per-day", "rate")
 	f.BoolVar(&d.Intervals, "interval-meters", false,
 		"use the costs of interval meters, and four samples a day by default, instead of those of speed meters")
 	f.BoolVar(&d.ColdRecords, "cold-records", false, "records move to cold storage together with their raw signals")
 	f.Float64Var(&d.Peak, "peak", d.Peak, "ratio of the busiest hour's rate to the average rate")
 	f.StringVar(&from, "report", "", "JSON benchmark report to take the costs from (default: built-in costs)")
-	base.Alias(f, "report", "from")
 	f.IntVar(&d.Network.Replicas, "replicas", d.Network.Replicas,
 		"number of organisations that run a replica of each ledger")
 	f.IntVar(&d.Network.Endorsers, "endorsers", d.Network.Endorsers, "number of organisations that run endorsers")

@@ -68,7 +68,6 @@ failed.`,
 	}
 	c.Flags().StringVar(&o.Dir, "network", "",
 		"`directory` in which to keep the network, its receipts and its trust bundle (default: a temporary one)")
-	base.Alias(c.Flags(), "network", "dir")
 	c.Flags().IntVar(&o.Meters, "meters", 10, "number of meters")
 	c.Flags().IntVar(&o.Passes, "passes", 1000, "number of vehicles in total, besides the speeding car")
 	c.Flags().Uint64Var(&o.Seed, "seed", 0, "seed of the simulated traffic (default: a fixed one, which is printed)")

@@ -81,7 +81,6 @@ including those of the notified body and the organisations.`,
 	})
 	f := c.Flags()
 	f.StringVar(&d.dir, "network", base.DefaultNetworkDir, "`directory` of the network; created if it does not exist")
-	base.Alias(f, "network", "dir")
 	f.BoolVar(&d.ready, "ready", false, "approve the speed module, register meters and simulate traffic")
 	base.DurationVar(f, &d.every, "every", 10*time.Second,
 		"with --ready: interval between vehicles; 0 for no vehicles")

@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
-
-	"github.com/lacre-metrology/lacre/cli/internal/base"
 )
 
 // A need is what a command needs from the ledger.
@@ -195,8 +193,7 @@ func TestEveryCommandIsInTheTable(t *testing.T) {
 	var visit func(c *cobra.Command)
 	visit = func(c *cobra.Command) {
 		isGroup := c.HasSubCommands() && !c.HasAvailableLocalFlags()
-		isOldForm := c.Annotations[base.ReplacedBy] != ""
-		if c.Runnable() && !isGroup && !isOldForm && !listed[c] {
+		if c.Runnable() && !isGroup && !listed[c] {
 			t.Errorf("%q needs a row in the table, or an entry in readNoLedger", c.CommandPath())
 		}
 		for _, child := range c.Commands() {
