@@ -252,13 +252,13 @@ func (l *List) String() string {
 			fmt.Fprintf(&b, "  %s\n", e.Detail)
 		}
 	}
-	// Released scripts search for "1 events".
+	count := plural.Count(len(l.Events), "event")
 	if l.Unverified {
-		fmt.Fprintf(&b, "%d events up to block %d of %s, as reported by this replica and not verified: only observers may "+
+		fmt.Fprintf(&b, "%s up to block %d of %s, as reported by this replica and not verified: only observers may "+
 			"read the records (--as KEY)\n",
-			len(l.Events), l.CertifiedHeight, l.CertifiedTime)
+			count, l.CertifiedHeight, l.CertifiedTime)
 		return b.String()
 	}
-	fmt.Fprintf(&b, "%d events up to the certified block %d of %s\n", len(l.Events), l.CertifiedHeight, l.CertifiedTime)
+	fmt.Fprintf(&b, "%s up to the certified block %d of %s\n", count, l.CertifiedHeight, l.CertifiedTime)
 	return b.String()
 }

@@ -319,8 +319,8 @@ func (a *Answer) Text() string {
 			fmt.Fprintf(&b, "last heard %s, a %s (record %d in block %d)", m.LastSign, m.Kind, m.Record, m.Block)
 		}
 		fmt.Fprintf(&b, ", counter %d", m.Newest)
-		if m.Undelivered > 0 { // released scripts search for "1 newer samples"
-			fmt.Fprintf(&b, ", %d newer samples signed but not delivered", m.Undelivered)
+		if m.Undelivered > 0 {
+			fmt.Fprintf(&b, ", %s signed but not delivered", plural.Count(m.Undelivered, "newer sample"))
 		}
 		if m.Missing > 0 {
 			fmt.Fprintf(&b, ", %s missing", plural.Count(m.Missing, "older sample"))

@@ -141,9 +141,9 @@ for node in "${victims[@]}"; do
   if [ "$node" = gateway-operator ]; then # recorded samples wait in the outbox
     for patience in 1s 10s 100s; do # a busy machine may record nothing within a second
       if "$lacre" meter simulate north --network operator --passes 1 --seed 77 --timeout "$patience" >said 2>&1; then exit 1; fi
-      if grep -w '1 samples wait in the outbox' said; then break; fi
+      if grep -w '1 sample waits in the outbox' said; then break; fi
     done
-    grep -qw '1 samples wait in the outbox' said || { cat said >&2; exit 1; }
+    grep -qw '1 sample waits in the outbox' said || { cat said >&2; exit 1; }
     passes=$((passes + 1))
   else
     measure north 2

@@ -114,7 +114,7 @@ as_shown 'lacre module install speed' --network network
 cp speed.wasm other.wasm
 printf '\0' >>other.wasm
 refused UNKNOWN_ALGORITHM lacre module install other.wasm --network network
-recorded() { lacre events --network network --kind REFUSED_INSTALLATION >events.txt && grep '^1 events' events.txt; }
+recorded() { lacre events --network network --kind REFUSED_INSTALLATION >events.txt && grep '^1 event ' events.txt; }
 soon --while "$dev" recorded
 cat events.txt
 
@@ -179,7 +179,7 @@ lacre meter heartbeat km-41 --network network
 if lacre meter silence --silent 1s --network network >silence.txt 2>/dev/null; then exit 1; fi # two meters are listed
 cat silence.txt
 grep -q '^km-42 .*never' silence.txt                  # it never measured, and sends no heartbeats
-grep -q '^km-41 .*1 newer samples signed' silence.txt # what was captured while it was suspended never reached the ledger
+grep -q '^km-41 .*1 newer sample signed' silence.txt  # what was captured while it was suspended never reached the ledger
 
 say "11. a new version, withheld, takes the old one's place"
 old=$(sha256sum speed.wasm | cut -d ' ' -f 1)

@@ -51,7 +51,7 @@ digest=$("$lacre" statement show draft.json --digest)
 "$lacre" approval status suspend "$network" --network-id "$network" --predecessor "$network" --out suspend.json 2>log || fail "status"
 "$lacre" statement sign suspend.json --digest "$("$lacre" statement show suspend.json --digest)" --signer "$body" --out suspend.dsse 2>log ||
   fail "Ed25519 in the token"
-grep -q 'has 1 signatures' log || fail "one signature"
+grep -q 'has 1 signature$' log || fail "one signature"
 "$lacre" statement sign draft.json --digest "$digest" --signer "$maker" --out approval.dsse 2>log || fail "P-256 in the token"
 verify=0
 "$lacre" approval verify approval.dsse --module speed --test-report report.txt >log 2>&1 || verify=$?

@@ -38,7 +38,6 @@ type MeterFlags struct {
 	current      *meter.Registration // cached by the method registration
 	numbers      *numberStore        // to be saved before a table of intervals is signed
 
-	errorsAtTerminal bool // stderr is a terminal
 	summarises       bool // the command has --details, so SendBeside may print a summary
 
 	delivery delivery

@@ -125,11 +125,7 @@ func showOutbox(a *base.App, m *MeterFlags, id string, opened *meter.Meter) erro
 	text := escape.Sprintf("meter     %s, next counter %d%s\npending   %s, %d%s bytes\n",
 		id, s.NextCounter, state, plural.Count(s.Pending, "sample"), s.PendingBytes, limit)
 	if s.Evidence > 0 {
-		pieces := fmt.Sprintf("%d pieces", s.Evidence) // released scripts search for "1 pieces"
-		if a.Brief() {
-			pieces = plural.Count(s.Evidence, "piece")
-		}
-		text += escape.Sprintf("evidence  %s, %d bytes\n", pieces, s.EvidenceBytes)
+		text += escape.Sprintf("evidence  %s, %d bytes\n", plural.Count(s.Evidence, "piece"), s.EvidenceBytes)
 	}
 	text += fmt.Sprintf("receipts  %d\nrefused   %d\n", s.Receipts, len(b.Refused))
 	for _, r := range b.Refused {

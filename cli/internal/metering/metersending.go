@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 	"sync"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/progress"
-	"github.com/lacre-metrology/lacre/cli/internal/screen"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -43,11 +41,6 @@ type SentSample struct {
 	digits  int              // decimal places of Truth
 	ticket  meter.Ticket     // returned when the sample was recorded
 	failed  *failedInput     // nil unless the code is EXECUTION_FAILED
-
-	// For speed meters only. These fields predate other instruments and are kept for compatibility.
-	TruthKmh *float64 `json:"truth_kmh,omitempty"`
-	SpeedKmh *float64 `json:"speed_kmh,omitempty"`
-	U        *float64 `json:"speed_expanded_uncertainty_kmh,omitempty"`
 }
 
 // repeatAlarmsEvery is the minimum interval between printed alarms of the same kind.
@@ -56,7 +49,6 @@ const repeatAlarmsEvery = time.Minute
 // SendBeside records n samples in order, each with any evidence attached, then waits for the results and prints them.
 func SendBeside(ctx context.Context, a *base.App, m *MeterFlags, beside *Attached, id string, timeout time.Duration,
 	n int, next func(*meter.Registration, int) (SentSample, [][]int16, error)) (err error) {
-	m.errorsAtTerminal = screen.Of(a.Err).Terminal
 	m.delivery = delivery{planned: n}
 	if _, err := m.registration(ctx, id); err != nil { // a silent gateway must not use up the timeout here
 		return err
@@ -271,18 +263,7 @@ func (s *SentSample) wait(ctx context.Context, m *meter.Meter, registered *meter
 		return nil
 	}
 	s.Values = schema.Measured(r.Result)
-	if first := s.Values[0]; first.Name == "speed" && first.Unit == "km/h" {
-		s.TruthKmh, s.SpeedKmh = s.Truth, number(first)
-		if u, ok := approval.Uncertainty(s.Values, first); ok {
-			s.U = number(u)
-		}
-	}
 	return nil
-}
-
-func number(v approval.Value) *float64 {
-	x := float64(v.Number) * math.Pow10(v.Scale)
-	return &x
 }
 
 // schemaless is the nil schema, which names the generic result codes.
@@ -340,13 +321,12 @@ func (m *MeterFlags) unanswered(opened *meter.Meter, waited time.Duration, err e
 	stats := opened.Stats()
 	// the gateway responds, but the meter cannot verify the receipt
 	if strings.Contains(stats.LastError, "lacre trust update") {
-		return fmt.Errorf("%d samples wait in the outbox until their receipts are verified; the next \"lacre meter "+
-			"send\" asks for them again; the last error was: %s", stats.Pending, stats.LastError)
+		waiting := plural.Phrase(stats.Pending, "sample waits in the outbox until its receipt is verified",
+			"samples wait in the outbox until their receipts are verified")
+		return fmt.Errorf(`%s; the next "lacre meter send" asks again; the last error was: %s`, waiting, stats.LastError)
 	}
-	waiting := fmt.Sprintf("%d samples wait in the outbox, and the next \"lacre meter send\" sends them", stats.Pending)
-	if stats.Pending == 1 && m.errorsAtTerminal { // released scripts search for "1 samples wait"
-		waiting = `1 sample waits in the outbox, and the next "lacre meter send" sends it`
-	}
+	waiting := plural.Phrase(stats.Pending, `sample waits in the outbox, and the next "lacre meter send" sends it`,
+		`samples wait in the outbox, and the next "lacre meter send" sends them`)
 	var gateway *meter.GatewayError
 	if errors.As(err, &gateway) { // use a custom remedy: the one in the reason table is for other callers
 		text, advice := gateway.Explain()

@@ -308,10 +308,7 @@ func (r *Review) Finish() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	signatures := fmt.Sprintf("%d signatures", len(b[0].Signatures)) // released scripts search for "1 signatures"
-	if r.desk.attended() {
-		signatures = plural.Count(len(b[0].Signatures), "signature")
-	}
+	signatures := plural.Count(len(b[0].Signatures), "signature")
 	differs := func(e *envelope.Envelope) bool { return len(e.Signatures) != len(b[0].Signatures) }
 	if len(b) == 1 {
 		r.desk.note("statement %s has %s", b.Digest(), signatures)

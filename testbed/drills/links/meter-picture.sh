@@ -21,7 +21,7 @@ for rate in ${RATES:-64kbit 32kbit}; do
   firewall "$meter" meta l4proto tcp drop # so that none of the picture is sent yet
   start_meter "$meter" --passes 2 --every 24h --evidence picture.jpg --evidence-key "$evidence_key"
   soon prints . counters "$meter" queue
-  prints '^evidence +1 pieces' lacre meter outbox "$meter" --network operator
+  prints '^evidence +1 piece,' lacre meter outbox "$meter" --network operator
   crash "$meter"
   firewall "$meter"
   shape "$meter" delay=50ms loss=1% rate="$rate" queue=10s
@@ -45,7 +45,7 @@ for rate in ${RATES:-64kbit 32kbit}; do
   [ "$worst" -le 600 ] || fail "a sample waited $((worst / 10)) s behind the picture"
   [ -z "$(ls "$(outbox "$meter")/evidence-refused")" ] || fail "the picture was refused"
   record "$size bytes of picture at $rate arrive in $took s, over $runs runs of the meter and beside $certified \
-measurements (longest wait for a receipt)" '`meter outbox`: "evidence 1 pieces"' "$((worst / 10)).$((worst % 10))"
+measurements (longest wait for a receipt)" '`meter outbox`: "evidence 1 piece"' "$((worst / 10)).$((worst % 10))"
   stored=$(find operator/nodes/gateway-operator/evidence -type f -size "+${size}c" | wc -l)
   [ "$stored" -eq $((pictures += 1)) ] || fail "the gateway has $stored pictures, want $pictures"
 done
