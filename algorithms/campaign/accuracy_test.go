@@ -6,6 +6,7 @@ import (
 	"math"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
 	"github.com/lacre-metrology/lacre/internal/testing/testshort"
@@ -15,7 +16,7 @@ import (
 // run runs a campaign on the twin.
 func run(t *testing.T, c Config) Report {
 	t.Helper()
-	r, err := Run(t.Context(), c, Twin(speed.Measure), Options{})
+	r, err := Run(t.Context(), c, instrument.Twin(speed.Measure), Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +49,7 @@ func TestAModuleThatIgnoresTheChannelDelayFails(t *testing.T) {
 	c := Small(4)
 	c.Grids = c.Grids[:1]
 	for want, measure := range map[bool]func([]byte) []byte{true: speed.Measure300, false: ignoring} {
-		r, err := Run(t.Context(), c, Twin(measure), Options{})
+		r, err := Run(t.Context(), c, instrument.Twin(measure), Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -56,7 +57,7 @@ func TestAModuleThatIgnoresTheChannelDelayFails(t *testing.T) {
 			t.Errorf("passed %v, want %v; delays %v: %v", held, want, r.ChannelDelays, criteria)
 		}
 		worst := r.Grids[0].Worst[0]
-		again, err := Repeat(c, worst.Name, Twin(measure))
+		again, err := Repeat(c, worst.Name, instrument.Twin(measure))
 		if err != nil || math.Abs(again.ErrorKmh-worst.ErrorKmh) > 0.001 {
 			t.Errorf("%s alone is wrong by %g km/h, want %g: %v", worst.Name, again.ErrorKmh, worst.ErrorKmh, err)
 		}

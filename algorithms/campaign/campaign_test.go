@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
 )
@@ -35,8 +36,8 @@ func small() Config {
 }
 
 // changed is the built-in algorithm with its accepted outputs changed.
-func changed(change func(values []int64)) Measure {
-	return Twin(func(input []byte) []byte {
+func changed(change func(values []int64)) instrument.Measure {
+	return instrument.Twin(func(input []byte) []byte {
 		out, err := abi.DecodeOutput(speed.Measure(input))
 		if err != nil {
 			panic(err)
@@ -117,7 +118,7 @@ func TestReportDependsOnTheConfigurationAlone(t *testing.T) {
 		}
 	}
 	for name, workers := range map[string]int{"one": 1, "seven": 7} {
-		r, err := Run(t.Context(), small(), Twin(speed.Measure), Options{Workers: workers})
+		r, err := Run(t.Context(), small(), instrument.Twin(speed.Measure), Options{Workers: workers})
 		keep(name, r, err)
 	}
 	path := filepath.Join(t.TempDir(), "cells")
@@ -127,12 +128,13 @@ func TestReportDependsOnTheConfigurationAlone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = Run(ctx, small(), Twin(speed.Measure), Options{Workers: 2, Checkpoint: checkpoint, Progress: func(done,
-		total int) {
-		if done > total/2 {
-			cancel()
-		}
-	}})
+	_, err = Run(ctx, small(), instrument.Twin(speed.Measure), Options{Workers: 2, Checkpoint: checkpoint,
+		Progress: func(done,
+			total int) {
+			if done > total/2 {
+				cancel()
+			}
+		}})
 	if !errors.Is(err, context.Canceled) || checkpoint.Close() != nil {
 		t.Fatalf("cancelled: %v", err)
 	}
@@ -149,9 +151,9 @@ func TestReportDependsOnTheConfigurationAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	var calls atomic.Int64
-	r, err := Run(t.Context(), small(), func(input []byte, check bool) (Answer, error) {
+	r, err := Run(t.Context(), small(), func(input []byte, check bool) (instrument.Answer, error) {
 		calls.Add(1)
-		return Twin(speed.Measure)(input, check)
+		return instrument.Twin(speed.Measure)(input, check)
 	}, Options{Checkpoint: checkpoint})
 	keep("resumed", r, errors.Join(err, checkpoint.Close()))
 	for name, b := range reports {
@@ -167,7 +169,8 @@ func TestReportDependsOnTheConfigurationAlone(t *testing.T) {
 // TestProgressReachesTheTotal, a step at a time.
 func TestProgressReachesTheTotal(t *testing.T) {
 	last, of := 0, 0
-	_, err := Run(t.Context(), small(), Twin(speed.Measure), Options{Workers: 3, Progress: func(done, total int) {
+	twin := instrument.Twin(speed.Measure)
+	_, err := Run(t.Context(), small(), twin, Options{Workers: 3, Progress: func(done, total int) {
 		if done <= last {
 			t.Errorf("%d after %d", done, last)
 		}
@@ -183,8 +186,9 @@ func TestProgressReachesTheTotal(t *testing.T) {
 func TestChecks(t *testing.T) {
 	c := small()
 	c.Grids[0].Passes = 50
-	r, err := Run(t.Context(), c, func(input []byte, check bool) (Answer, error) {
-		a := Answer{Output: speed.Measure(input), Fuel: uint64(len(input)), Checked: check, TwinCompared: check}
+	r, err := Run(t.Context(), c, func(input []byte, check bool) (instrument.Answer, error) {
+		a := instrument.Answer{Output: speed.Measure(input), Fuel: uint64(len(input)), Checked: check,
+			TwinCompared: check}
 		out, _ := abi.DecodeOutput(a.Output)
 		a.EnginesDiffer = check && out.Code == speed.Clipping
 		return a, nil
@@ -202,7 +206,8 @@ func TestChecks(t *testing.T) {
 	}
 	criteria, held := Judge(r)
 	if i := slices.IndexFunc(criteria,
-		func(c Criterion) bool { return c.Name == "compiler and interpreter agree" }); held || i < 0 || criteria[i].Held {
+		func(c instrument.Criterion) bool { return c.Name == "compiler and interpreter agree" }); held || i < 0 ||
+		criteria[i].Held {
 		t.Errorf("held %v in spite of differences: %+v", held, criteria)
 	}
 }
@@ -239,7 +244,7 @@ func TestCriteriaBite(t *testing.T) {
 			}
 		}
 	}
-	never := Twin(func([]byte) []byte {
+	never := instrument.Twin(func([]byte) []byte {
 		b, _ := abi.EncodeOutput(abi.Output{Code: speed.LowSNR, Values: make([]int64, speed.ValueCount)})
 		return b
 	})
@@ -286,9 +291,9 @@ func TestRunsWithoutAResultAreRefusals(t *testing.T) {
 	c := TypeTest(3)
 	c.Grids = c.Grids[:1]
 	c.Grids[0].SpeedsKmh = []float64{60}
-	r, err := Run(t.Context(), c, func([]byte, bool) (Answer, error) {
+	r, err := Run(t.Context(), c, func([]byte, bool) (instrument.Answer, error) {
 		b, err := abi.EncodeOutput(abi.ExecutionFailed())
-		return Answer{Output: b, Failed: true}, err
+		return instrument.Answer{Output: b, Failed: true}, err
 	}, Options{})
 	if f := r.Grids[0].Bounded; err != nil || f.Accepted != 0 || f.Refused["EXECUTION_FAILED"] != f.Passes ||
 		r.Engines.Failed != f.Passes {
@@ -298,12 +303,12 @@ func TestRunsWithoutAResultAreRefusals(t *testing.T) {
 		t.Error("a module that always fails is held to be good")
 	}
 	c.Grids[0].RatesHz = []float64{400_000}
-	r, err = Run(t.Context(), c, func(input []byte, _ bool) (Answer, error) {
+	r, err = Run(t.Context(), c, func(input []byte, _ bool) (instrument.Answer, error) {
 		if len(input) < maxVectorBytes { // the probe for the parameters
-			return Answer{Output: speed.Measure(input)}, nil
+			return instrument.Answer{Output: speed.Measure(input)}, nil
 		}
 		t.Errorf("the module is given %d bytes", len(input))
-		return Answer{}, nil
+		return instrument.Answer{}, nil
 	}, Options{})
 	if f := r.Grids[0].Bounded; err != nil || f.Passes != 3 || f.Refused["MALFORMED_INPUT"] != 3 || r.Engines.Calls != 0 {
 		t.Errorf("passes above the bound: %+v, %v", f, err)
@@ -314,10 +319,10 @@ func TestRunsWithoutAResultAreRefusals(t *testing.T) {
 // configuration.
 func TestErrorsEndTheCampaign(t *testing.T) {
 	broken := errors.New("no engine")
-	for name, m := range map[string]Measure{
-		"engine":  func([]byte, bool) (Answer, error) { return Answer{}, broken },
-		"garbage": Twin(func([]byte) []byte { return []byte{1} }),
-		"short":   Twin(func([]byte) []byte { return make([]byte, abi.OutputSize(2)) }),
+	for name, m := range map[string]instrument.Measure{
+		"engine":  func([]byte, bool) (instrument.Answer, error) { return instrument.Answer{}, broken },
+		"garbage": instrument.Twin(func([]byte) []byte { return []byte{1} }),
+		"short":   instrument.Twin(func([]byte) []byte { return make([]byte, abi.OutputSize(2)) }),
 	} {
 		if _, err := Run(t.Context(), small(), m, Options{}); err == nil || (name == "engine") != errors.Is(err, broken) ||
 			!strings.Contains(err.Error(), "pass ") {
@@ -334,7 +339,7 @@ func TestErrorsEndTheCampaign(t *testing.T) {
 	} {
 		c := small()
 		spoil(&c)
-		if _, err := Run(t.Context(), c, Twin(speed.Measure), Options{}); err == nil {
+		if _, err := Run(t.Context(), c, instrument.Twin(speed.Measure), Options{}); err == nil {
 			t.Errorf("%s: accepted", name)
 		}
 	}
@@ -346,7 +351,7 @@ func TestRepeat(t *testing.T) {
 	r := run(t, c)
 	for _, g := range r.Grids {
 		for _, w := range g.Worst {
-			again, err := Repeat(c, w.Name, Twin(speed.Measure))
+			again, err := Repeat(c, w.Name, instrument.Twin(speed.Measure))
 			if err != nil || round(again.ErrorKmh, 3) != w.ErrorKmh || again.UKmh != w.UKmh || again.Code != "VALID" {
 				t.Errorf("%+v again: %+v, %v", w, again, err)
 			}
@@ -358,7 +363,7 @@ func TestRepeat(t *testing.T) {
 		"free/NaNHz/1m/20kmh/0", "free/1000Hz/1m/0kmh/0", "free/1000/1m/20kmh/0", "free/clipping/0.5/1000Hz/1m/20kmh/0",
 		"faults/1000Hz/1m/20kmh/0", "faults/none/0.5/1000Hz/1m/20kmh/0", "faults/clipping/2/1000Hz/1m/20kmh/0",
 	} {
-		if _, err := Repeat(c, name, Twin(speed.Measure)); err == nil {
+		if _, err := Repeat(c, name, instrument.Twin(speed.Measure)); err == nil {
 			t.Errorf("%q is taken for a pass", name)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/internal/driver"
 )
 
@@ -80,7 +81,7 @@ var (
 // Judge computes the criteria of a report and reports whether all are met. Only passes in cells whose one-sample
 // error is below BoundedBelow count. Each bound must be met by all such passes of a grid taken together. It must also
 // be met separately by each installation (rate and spacing) whose number of such passes is at least JudgedAlone.
-func Judge(r Report) (all []Criterion, held bool) {
+func Judge(r Report) (all []instrument.Criterion, held bool) {
 	for _, g := range r.Grids {
 		bounded := func(row Row) Figures { return row.Bounded }
 		switch g.Kind {
@@ -109,8 +110,8 @@ func Judge(r Report) (all []Criterion, held bool) {
 }
 
 // judge applies a bound to a grid's passes and to its installations.
-func (b bound) judge(g GridReport, together Figures, part func(Row) Figures) Criterion {
-	c := Criterion{Grid: g.Name, Name: b.name, Held: b.held(together), Found: b.found(together)}
+func (b bound) judge(g GridReport, together Figures, part func(Row) Figures) instrument.Criterion {
+	c := instrument.Criterion{Grid: g.Name, Name: b.name, Held: b.held(together), Found: b.found(together)}
 	judged := 0
 	failed := []string{}
 	brief := b.brief

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/internal/driver"
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
@@ -11,13 +12,13 @@ import (
 
 // module is the module under test.
 type module struct {
-	measure    Measure
+	measure    instrument.Measure
 	takesDelay bool // it has the parameters of speed 3.0.0, rather than those of 2.0.0
 }
 
 // probe finds out which parameters a module takes, because another manufacturer's name and version do not show that.
 // A module gets the parameters of speed 2.0.0 unless it refuses them and accepts those of 3.0.0.
-func probe(measure Measure) module {
+func probe(measure instrument.Measure) module {
 	older := module{measure: measure}
 	newer := module{measure: measure, takesDelay: true}
 	if older.refusesParameters() && !newer.refusesParameters() {

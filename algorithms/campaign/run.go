@@ -14,19 +14,6 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/speed"
 )
 
-// These types are shared by the type tests of all instruments.
-type (
-	// Measure is instrument.Measure.
-	Measure = instrument.Measure
-	// Answer is instrument.Answer.
-	Answer = instrument.Answer
-	// Criterion is instrument.Criterion.
-	Criterion = instrument.Criterion
-)
-
-// Twin returns a Measure that calls a function, such as speed.Measure, without a sandbox.
-func Twin(measure func(input []byte) []byte) Measure { return instrument.Twin(measure) }
-
 // Options control how a campaign runs. They do not affect its report.
 type Options struct {
 	Workers  int                   // default GOMAXPROCS
@@ -37,7 +24,7 @@ type Options struct {
 
 // Run runs a campaign. It fails if the context ends, if the configuration, the checkpoint or measure fails, or if
 // the module's output is outside the schema. Measurement errors are recorded in the report.
-func Run(ctx context.Context, c Config, measure Measure, o Options) (Report, error) {
+func Run(ctx context.Context, c Config, measure instrument.Measure, o Options) (Report, error) {
 	if err := c.check(); err != nil {
 		return Report{}, err
 	}
@@ -144,16 +131,16 @@ type Repeated struct {
 	Code       string     `json:"code"`
 	Values     []int64    `json:"values"` // in the order of the schema
 	// The signed error and the stated expanded uncertainty of an accepted value.
-	ErrorKmh float64 `json:"error_kmh"`
-	UKmh     float64 `json:"expanded_uncertainty_kmh"`
-	MPEKmh   float64 `json:"maximum_permissible_error_kmh"`
-	Answer   Answer  `json:"-"`
+	ErrorKmh float64           `json:"error_kmh"`
+	UKmh     float64           `json:"expanded_uncertainty_kmh"`
+	MPEKmh   float64           `json:"maximum_permissible_error_kmh"`
+	Answer   instrument.Answer `json:"-"`
 	// ChannelDelayUs is the channel delay that was simulated and declared.
 	ChannelDelayUs int64 `json:"channel_delay_us,omitempty"`
 }
 
 // Repeat runs the named pass, on both engines if there are two.
-func Repeat(c Config, name string, measure Measure) (Repeated, error) {
+func Repeat(c Config, name string, measure instrument.Measure) (Repeated, error) {
 	cell, err := c.parsePass(name)
 	if err != nil {
 		return Repeated{}, err
@@ -166,7 +153,7 @@ func Repeat(c Config, name string, measure Measure) (Repeated, error) {
 		Truth: recording.Truth, Samples: len(recording.Samples[0]), MPEKmh: MPE(recording.Truth.SpeedKmh),
 		ChannelDelayUs: module.channelDelayUs(cell, name),
 	}
-	module.measure = func(input []byte, check bool) (Answer, error) {
+	module.measure = func(input []byte, check bool) (instrument.Answer, error) {
 		a, err := measure(input, check)
 		r.Answer = a
 		return a, err

@@ -17,16 +17,7 @@ type Reading struct {
 	Status     string
 }
 
-// Begins reports whether the reading begins a session.
-func (r *Reading) Begins() bool { return r.Reason == "B" }
-
-// Ends reports whether the reading ends a session, for any reason.
-func (r *Reading) Ends() bool { return isEnd(r.Reason) }
-
 func isEnd(reason string) bool { return slices.Contains([]string{"E", "L", "R", "A", "P"}, reason) }
-
-// Energy reports whether the reading is of an energy register.
-func (r *Reading) Energy() bool { return r.Unit == "kWh" || r.Unit == "Wh" }
 
 // Readings returns the readings of a payload as Measure parses them. It stops at the first malformed one.
 func Readings(payload string) (list []Reading) {

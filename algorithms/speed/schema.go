@@ -22,22 +22,6 @@ const (
 	ModuleVersion = "2.0.0"
 )
 
-// These types are those of algorithms/abi/schema.
-type (
-	// Field is schema.Field.
-	//
-	// Deprecated: use schema.Field.
-	Field = schema.Field
-	// Refusal is schema.Refusal.
-	//
-	// Deprecated: use schema.Refusal.
-	Refusal = schema.Refusal
-	// Definition is schema.Definition.
-	//
-	// Deprecated: use schema.Definition.
-	Definition = schema.Definition
-)
-
 // Indices of the parameters, in the order of Schema().Parameters.
 const (
 	ParameterSpacingMicrometres = iota

@@ -24,7 +24,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 )
 
 // relaid is a ledger on which scale m-1 got another verification and other parameters after four weighings, and
@@ -44,7 +43,7 @@ func relaid(t *testing.T) *measurementstest.Replica {
 
 func find(t *testing.T, r *measurementstest.Replica, q affected.Question) (*affected.Scope, error) {
 	t.Helper()
-	register, err := history.ReadRegister(r.Blocks(), r.N.Trust())
+	register, err := history.Replica{Client: r}.Register(t.Context(), r.N.Trust())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +74,7 @@ func TestMeasurementsAreFoundByWhatTheyRestOn(t *testing.T) {
 	r := relaid(t)
 	all := []string{"m-1 1", "m-1 2", "m-1 3", "m-1 4", "m-1 5", "m-1 6", "m-2 1"}
 	module := r.N.Algorithm.String()
-	register, err := history.ReadRegister(r.Blocks(), r.N.Trust())
+	register, err := history.Replica{Client: r}.Register(t.Context(), r.N.Trust())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -225,7 +224,7 @@ func TestUnknownNamesSayWhatThereIs(t *testing.T) {
 // is found under both names.
 func TestS6_MarksStandInTheRows(t *testing.T) {
 	r := relaid(t)
-	register, err := history.ReadRegister(r.Blocks(), r.N.Trust())
+	register, err := history.Replica{Client: r}.Register(t.Context(), r.N.Trust())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -283,7 +282,7 @@ func TestS6_CorrectedVerificationIsFoundByItsStatement(t *testing.T) {
 	r.N.Accept(r.N.Sign(k, statetest.Body()))
 	r.N.NowUnix = last + 60
 	measure()
-	register, err := history.ReadRegister(r.Blocks(), r.N.Trust())
+	register, err := history.Replica{Client: r}.Register(t.Context(), r.N.Trust())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -311,8 +310,7 @@ func TestScopeIsFoundWithoutReadingABlock(t *testing.T) {
 	n.Register("m-2")
 	n.LayAnew("m-1", 9)
 	replica := periodtest.New(n.Network)
-	all, err := history.ReadRegister(blocks.Stream(t.Context(), replica,
-		&ledgerv1.StreamBlocksRequest{View: blocks.Statements}), n.Trust())
+	all, err := history.Replica{Client: replica}.Register(t.Context(), n.Trust())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -422,7 +420,7 @@ func TestACorrectedSiteHasItsNewName(t *testing.T) {
 	p := r.N.Parameters("m-2", r.N.NowUnix*statetest.Second)
 	p.Site = &recordv1.Site{Name: "km 14"}
 	r.N.Accept(r.N.Sign(p, statetest.Body()))
-	register, err := history.ReadRegister(r.Blocks(), r.N.Trust())
+	register, err := history.Replica{Client: r}.Register(t.Context(), r.N.Trust())
 	if err != nil {
 		t.Fatal(err)
 	}

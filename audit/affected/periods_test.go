@@ -61,7 +61,7 @@ func signPeriod(r *measurementstest.Replica, from, until int16) {
 
 func TestS12_APeriodSelectsWhatWasSignedLater(t *testing.T) {
 	r, at := signedLater(t)
-	register, err := history.ReadRegister(r.Blocks(), r.N.Trust())
+	register, err := history.Replica{Client: r}.Register(t.Context(), r.N.Trust())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -150,7 +150,8 @@ func (f *fleet) test(meter string) {
 
 // scope finds the scope of a question on the ledger so far.
 func (f *fleet) scope(q affected.Question) (*affected.Scope, error) {
-	register, err := history.ReadRegister((&measurementstest.Replica{N: f.Network}).Blocks(), f.Trust())
+	replica := history.Replica{Client: &measurementstest.Replica{N: f.Network}}
+	register, err := replica.Register(context.Background(), f.Trust())
 	f.must(err)
 	return affected.Find(register, q)
 }

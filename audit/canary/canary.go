@@ -21,7 +21,6 @@ import (
 	"bytes"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"fmt"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
@@ -124,26 +123,6 @@ func Compare(v *recordv1.CanaryVector, r *receipt.Receipt) recordv1.CanaryVerdic
 		return recordv1.CanaryVerdict_CANARY_VERDICT_MATCH
 	}
 	return recordv1.CanaryVerdict_CANARY_VERDICT_MISMATCH
-}
-
-// Ask calls the callback for replicas 0 to n-1 until it reports that all receipts were found, because any replica may
-// lag behind the ledger. A receipt that no replica has is considered absent. Ask returns the joined errors only if
-// every replica fails.
-func Ask(n int, missing func(replica int) (some bool, err error)) error {
-	var failures []error
-	for replica := range n {
-		some, err := missing(replica)
-		switch {
-		case err != nil:
-			failures = append(failures, err)
-		case !some:
-			return nil
-		}
-	}
-	if len(failures) < n {
-		return nil
-	}
-	return errors.Join(failures...)
 }
 
 // Write creates the secret file, accessible only to its owner. It never

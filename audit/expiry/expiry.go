@@ -111,15 +111,6 @@ func Draft(ctx context.Context, l *Ledger, o Order, issuedAt time.Time) (*record
 	return e, last, nil
 }
 
-// Block fetches and verifies a block's header.
-func (l *Ledger) Block(ctx context.Context, height uint64) (*Block, error) {
-	ledger, err := blocks.Open(ctx, l.Client, l.Trust)
-	if err != nil {
-		return nil, err
-	}
-	return l.block(ctx, ledger, height)
-}
-
 func (l *Ledger) block(ctx context.Context, ledger *blocks.Ledger, height uint64) (*Block, error) {
 	if height > l.Head.Height {
 		return nil, fmt.Errorf("block %d is not certified yet: the newest certified block is %d", height, l.Head.Height)

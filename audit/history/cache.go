@@ -14,7 +14,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
-	"github.com/lacre-metrology/lacre/core/trust"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -120,36 +119,6 @@ func (r Replica) extend(ctx context.Context, l *replayed, chronicles []*Chronicl
 		return refuted("the replica does not have block %d of the saved replay", request.GetFromHeight())
 	}
 	return nil
-}
-
-// replayAll replays the served blocks from genesis, and fills a chronicle. It returns the state at the newest
-// certificate, which the trust bundle must accept.
-func replayAll(served Blocks, bundle *trust.Bundle, c *Chronicle) (*follower.Snapshot, error) {
-	var l *replayed
-	for b, err := range blocks.Bounded(served) {
-		if err != nil {
-			return nil, judged(err)
-		}
-		leaves, err := blocks.Leaves(b)
-		if err != nil {
-			return nil, refuted("block %d: %w", b.GetHeight(), err)
-		}
-		if l == nil {
-			genesis, _ := record.Parse(leaves[0].Record) // the chain rejects a malformed record
-			l = &replayed{chain: follower.NewChain(state.NetworkID(genesis.GetStatement().GetPayload()))}
-		}
-		if _, err := l.add(b, leaves); err != nil {
-			return nil, judged(err)
-		}
-	}
-	if l == nil || l.chain.Certified() == nil {
-		return nil, refuted("no block has a certificate")
-	}
-	for _, b := range l.stated {
-		c.See(b.ref, b.statements)
-	}
-	ledger := l.chain.Certified()
-	return ledger, accepts(bundle, ledger)
 }
 
 // add replays the next block, and remembers its statements.

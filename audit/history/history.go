@@ -17,7 +17,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"iter"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
@@ -27,7 +26,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/trust"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
@@ -63,21 +61,6 @@ var ErrRefuted = errors.New("not the certified ledger")
 // ErrUndecided indicates that the trust bundle or this program is too old to
 // verify the ledger.
 var ErrUndecided = errors.New("it is unknown whether this is the certified ledger")
-
-// Blocks yields a ledger's blocks from genesis in the administrative view,
-// which has statements and headers in full and only hashes of other leaves.
-// Package audit/source reads them from a replica or its data directory.
-type Blocks = iter.Seq2[*ledgerv1.StreamBlocksResponse, error]
-
-// Read replays a ledger and lists the statements on a subject.
-func Read(blocks Blocks, bundle *trust.Bundle, subject string) (*History, error) {
-	c := NewChronicle(NoRecord, subject, record.SubjectNetwork)
-	ledger, err := replayAll(blocks, bundle, c)
-	if err != nil {
-		return nil, err
-	}
-	return historyOf(ledger, c, subject)
-}
 
 // historyOf lists the statements on a subject with their signers. The chronicle must have the statements on that
 // subject and on the network.

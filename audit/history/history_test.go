@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
@@ -21,7 +19,7 @@ import (
 // measured between.
 func lived(t *testing.T) (l *ledgertest.Ledger, bundle *trust.Bundle, subject string) {
 	t.Helper()
-	l = ledgertest.New(t, statetest.Options{})
+	l = ledgertest.New(t, statetest.Options{RecordVersion: state.RegisterSince - 1}) // so that a reader replays it
 	l.Do(func(n *statetest.Network) {
 		n.Approve()
 		n.NowUnix += 5
@@ -43,25 +41,22 @@ func lived(t *testing.T) (l *ledgertest.Ledger, bundle *trust.Bundle, subject st
 	return l, bundle, subject
 }
 
-// read replays the blocks as a replica serves them, after a change.
-func read(l *ledgertest.Ledger, bundle *trust.Bundle, subject string,
-	change func(b *ledgerv1.StreamBlocksResponse)) (*History, error) {
-	return Read(func(yield func(*ledgerv1.StreamBlocksResponse, error) bool) {
-		for height := range l.Height() + 1 {
-			b := proto.CloneOf(l.Block(height))
+// altering returns a replica of l that changes each block before it sends it. If change is nil, it changes nothing.
+func altering(t *testing.T, l *ledgertest.Ledger, change func(b *ledgerv1.StreamBlocksResponse)) Replica {
+	r, _ := (&eventful{Ledger: l}).connect(t, func(r *ledgertest.Replica) {
+		r.OnBlock = func(b *ledgerv1.StreamBlocksResponse) error {
 			if change != nil {
 				change(b)
 			}
-			if !yield(b, nil) {
-				return
-			}
+			return nil
 		}
-	}, bundle, subject)
+	})
+	return r
 }
 
 func TestHistoryIsTheWholeChainWithItsSigners(t *testing.T) {
 	l, bundle, subject := lived(t)
-	h, err := read(l, bundle, subject, nil)
+	h, err := altering(t, l, nil).History(t.Context(), bundle, subject)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +76,8 @@ func TestHistoryIsTheWholeChainWithItsSigners(t *testing.T) {
 		!strings.Contains(text, "the manufacturer") {
 		t.Errorf("signed by %s", text)
 	}
-	if none, err := read(l, bundle, "meter/nobody", nil); err != nil || len(none.Entries) != 0 {
+	none, err := altering(t, l, nil).History(t.Context(), bundle, "meter/nobody")
+	if err != nil || len(none.Entries) != 0 {
 		t.Errorf("of a subject without statements: %v, %v", none, err)
 	}
 }
@@ -112,12 +108,12 @@ func TestS6_HistoryCannotBeFalsified(t *testing.T) {
 		"a bad certificate":  func(b *ledgerv1.StreamBlocksResponse) { b.Certificate = []byte("x") },
 		"nothing in a block": func(b *ledgerv1.StreamBlocksResponse) { b.Leaves = nil },
 	} {
-		if h, err := read(l, bundle, subject, change); !errors.Is(err, ErrRefuted) {
+		if h, err := altering(t, l, change).History(t.Context(), bundle, subject); !errors.Is(err, ErrRefuted) {
 			t.Errorf("%s: %v, %v", name, h, err)
 		}
 	}
 	other := ledgertest.New(t, statetest.Options{Organisations: 1})
-	if h, err := read(other, bundle, subject, nil); !errors.Is(err, ErrRefuted) {
+	if h, err := altering(t, other, nil).History(t.Context(), bundle, subject); !errors.Is(err, ErrRefuted) {
 		t.Errorf("another network's: %v, %v", h, err)
 	}
 }

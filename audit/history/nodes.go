@@ -11,7 +11,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
-	"github.com/lacre-metrology/lacre/core/trust"
 	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/text/table"
@@ -48,17 +47,6 @@ type Nodes struct {
 	CertifiedHeight uint64 `json:"certified_height"`
 	CertifiedTime   string `json:"certified_time"`
 	Nodes           []Node `json:"nodes"`
-}
-
-// ReadNodes replays a ledger and lists its nodes as of the newest block that is
-// certified under the trust bundle.
-func ReadNodes(blocks Blocks, bundle *trust.Bundle) (*Nodes, error) {
-	c := NewChronicle(NoRecord, record.SubjectNetwork, AllNodes)
-	ledger, err := replayAll(blocks, bundle, c)
-	if err != nil {
-		return nil, err
-	}
-	return nodesOf(ledger, c.history(ledger.Head()), ledger.Head().Size)
 }
 
 // nodesOf lists the nodes as of a certified tree size, from the statements on nodes and on the

@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
@@ -17,16 +15,6 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
 )
-
-func served(l *ledgertest.Ledger) Blocks {
-	return func(yield func(*ledgerv1.StreamBlocksResponse, error) bool) {
-		for height := range l.Height() + 1 {
-			if !yield(proto.CloneOf(l.Block(height)), nil) {
-				return
-			}
-		}
-	}
-}
 
 // rotated is a ledger on which org-03 has another root key, which kept its replica.
 func rotated(t *testing.T, version uint32) (*ledgertest.Ledger, *trust.Bundle) {
@@ -76,7 +64,7 @@ func TestNodesAreListedWithWhatBecameOfThem(t *testing.T) {
 			"replica-03": "in force", "late": "in force"},
 	} {
 		l, bundle := rotated(t, version)
-		list, err := ReadNodes(served(l), bundle)
+		list, err := altering(t, l, nil).Nodes(t.Context(), bundle)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -110,17 +98,12 @@ func TestNodesAreListedWithWhatBecameOfThem(t *testing.T) {
 // N1: a replica cannot hide a node.
 func TestN1_NoNodeCanBeHidden(t *testing.T) {
 	l, bundle := rotated(t, 1)
-	hiding := func(yield func(*ledgerv1.StreamBlocksResponse, error) bool) {
-		for b := range served(l) {
-			if b.GetHeight() > 0 && b.GetHeight() == l.Height() {
-				b.Leaves = b.Leaves[1:]
-			}
-			if !yield(b, nil) {
-				return
-			}
+	hiding := altering(t, l, func(b *ledgerv1.StreamBlocksResponse) {
+		if b.GetHeight() == l.Height() {
+			b.Leaves = b.Leaves[1:]
 		}
-	}
-	if list, err := ReadNodes(hiding, bundle); !errors.Is(err, ErrRefuted) {
+	})
+	if list, err := hiding.Nodes(t.Context(), bundle); !errors.Is(err, ErrRefuted) {
 		t.Errorf("%v, %v", list, err)
 	}
 }

@@ -5,10 +5,8 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
-	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/trust"
-	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
@@ -22,31 +20,6 @@ type Register struct {
 	BlockTimeUnixNano int64 // time of the certified block
 	// Unconfirmed is a notice that only replaced keys certify that block (rule B6).
 	Unconfirmed string
-}
-
-// Counted returns an iterator over blocks that calls the callback with the height of each block.
-func Counted(blocks Blocks, tell func(height uint64)) Blocks {
-	return func(yield func(*ledgerv1.StreamBlocksResponse, error) bool) {
-		for b, err := range blocks {
-			if err == nil {
-				tell(b.GetHeight())
-			}
-			if !yield(b, err) {
-				return
-			}
-		}
-	}
-}
-
-// ReadRegister replays a ledger's statements. No statement can be missing (rule S6), so the result includes every
-// meter.
-func ReadRegister(blocks Blocks, bundle *trust.Bundle) (*Register, error) {
-	c := NewChronicle(NoRecord, allMeters, record.SubjectCorrection(""), AllModules)
-	ledger, err := replayAll(blocks, bundle, c)
-	if err != nil {
-		return nil, err
-	}
-	return registerOf(c, ledger, bundle)
 }
 
 // registerOf groups statements on meters and modules by subject.

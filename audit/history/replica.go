@@ -57,7 +57,7 @@ func (r Replica) prove(ctx context.Context, networkID digest.Digest, chronicles 
 	return ledger, nil
 }
 
-// History is like Read, but refuses a ledger that ends under replaced keys, as Prove does.
+// History lists the statements on a subject. It refuses a ledger that ends under replaced keys, as Prove does.
 func (r Replica) History(ctx context.Context, bundle *trust.Bundle, subject string) (*History, error) {
 	c := NewChronicle(NoRecord, subject, record.SubjectNetwork)
 	ledger, err := r.trusted(ctx, bundle, c)
@@ -70,7 +70,7 @@ func (r Replica) History(ctx context.Context, bundle *trust.Bundle, subject stri
 	return historyOf(ledger, c, subject)
 }
 
-// Nodes is like ReadNodes.
+// Nodes lists the nodes as of the newest block, which must be certified under the trust bundle.
 func (r Replica) Nodes(ctx context.Context, bundle *trust.Bundle) (*Nodes, error) {
 	c := NewChronicle(NoRecord, record.SubjectNetwork, AllNodes)
 	ledger, err := r.trusted(ctx, bundle, c)
@@ -80,8 +80,9 @@ func (r Replica) Nodes(ctx context.Context, bundle *trust.Bundle) (*Nodes, error
 	return nodesOf(ledger, c.history(ledger.Head()), ledger.Head().Size)
 }
 
-// Register is like ReadRegister. If meters are given, the result has only those meters, and all modules. Otherwise the
-// cost grows with the number of meters.
+// Register returns the statements on meters and modules. No statement can be missing (rule S6). If meters are given,
+// the result has only those meters, and all modules. Otherwise it has every meter, and the cost grows with their
+// number.
 func (r Replica) Register(ctx context.Context, bundle *trust.Bundle, meters ...string) (*Register, error) {
 	if len(meters) == 0 {
 		meters = []string{""}

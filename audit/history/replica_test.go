@@ -24,6 +24,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/reading/blocks"
+	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
 	"github.com/lacre-metrology/lacre/platform/rpcclient"
@@ -150,14 +151,6 @@ func (e *eventful) today(ctx context.Context, r Replica) (today, error) {
 	return today{shown, standing, c.Recorded()}, err
 }
 
-func (e *eventful) all() Blocks {
-	return func(yield func(*ledgerv1.StreamBlocksResponse, error) bool) {
-		for height := uint64(0); height <= e.Height() && yield(e.Block(height), nil); {
-			height++
-		}
-	}
-}
-
 func must[T any](v T, err error) func(testing.TB) T {
 	return func(t testing.TB) T {
 		t.Helper()
@@ -181,16 +174,25 @@ func TestAReplicaAnswersAsAReplayDoes(t *testing.T) {
 		e.age(2)
 		r, m := e.connect(t)
 		ctx := t.Context()
-		for _, subject := range []string{e.module, "meter/m-1", "network", "node/gateway", "meter/nobody", "nothing"} {
-			same(t, subject, must(r.History(ctx, e.bundle, subject))(t), must(Read(e.all(), e.bundle, subject))(t))
+		reference, _ := e.connect(t)
+		replay := func(subjects ...string) (*follower.Snapshot, *Chronicle) {
+			c := NewChronicle(NoRecord, subjects...)
+			return must(reference.replay(ctx, e.id, []*Chronicle{c}))(t), c
 		}
-		same(t, "the nodes", must(r.Nodes(ctx, e.bundle))(t), must(ReadNodes(e.all(), e.bundle))(t))
-		register := must(ReadRegister(e.all(), e.bundle))(t)
+		for _, subject := range []string{e.module, "meter/m-1", "network", "node/gateway", "meter/nobody", "nothing"} {
+			ledger, c := replay(subject, record.SubjectNetwork)
+			same(t, subject, must(r.History(ctx, e.bundle, subject))(t), must(historyOf(ledger, c, subject))(t))
+		}
+		ledger, c := replay(record.SubjectNetwork, AllNodes)
+		nodes := must(nodesOf(ledger, c.history(ledger.Head()), ledger.Head().Size))(t)
+		same(t, "the nodes", must(r.Nodes(ctx, e.bundle))(t), nodes)
+		ledger, c = replay(allMeters, record.SubjectCorrection(""), AllModules)
+		register := must(registerOf(c, ledger, e.bundle))(t)
 		same(t, "the register", must(r.Register(ctx, e.bundle))(t), register)
 		same(t, "one meter", must(r.Register(ctx, e.bundle, "m-1"))(t).Meters,
 			map[string][]receipt.Stated{"m-1": register.Meters["m-1"]})
 
-		c := ForReceipt(e.receipt)
+		c = ForReceipt(e.receipt)
 		replayed := must(Replica{Client: r.Client}.replay(ctx, e.id, []*Chronicle{c}))(t)
 		shown, standing, err := Since(replayed, c, e.receipt, 1)
 		if err != nil || len(shown.Later) != 7 || c.Recorded() == 0 {

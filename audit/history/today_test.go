@@ -3,14 +3,13 @@ package history
 import (
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
 )
 
@@ -19,10 +18,10 @@ import (
 func TestLaterCorrectionsAndDoubtsAreTold(t *testing.T) {
 	l := ledgertest.New(t, statetest.Options{RecordVersion: 3})
 	r := &receipt.Receipt{}
-	var id string
+	var id digest.Digest
 	l.Do(func(n *statetest.Network) {
 		n.Approve()
-		id = n.ID.String()
+		id = n.ID
 		n.Register("m-2")
 		other := n.Store.Head().FirstIndex
 		m := n.Register("m-1")
@@ -49,10 +48,8 @@ func TestLaterCorrectionsAndDoubtsAreTold(t *testing.T) {
 				statetest.Body()))
 		}
 	})
-	replica := l.Serve(t, "replica")
 	c := ForReceipt(r)
-	ledger, err := follower.Current(t.Context(), follower.Config{NetworkID: id,
-		Replicas: []follower.Endpoint{{Address: replica.Address, SPKI: replica.SPKI}}}, nil, time.Minute, c.See)
+	ledger, err := altering(t, l, nil).Current(t.Context(), id, c)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -45,10 +45,6 @@ type Replica struct {
 type Options struct {
 	Trust    *trust.Bundle
 	Replicas []Replica // blocks are read from one; checkpoints of all are compared
-	// Newer is not called.
-	//
-	// Deprecated: a Monitor always extends Trust with the configurations that replicas prove.
-	Newer func(context.Context, ledgerv1.LedgerServiceClient, *trust.Bundle) *trust.Bundle
 
 	Stale   time.Duration // a checkpoint older than this is stale
 	Silent  time.Duration // a meter without a sign of life for longer than this is silent

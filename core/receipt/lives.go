@@ -22,7 +22,7 @@ type Lives struct {
 	Whole            bool     // whether all statements from the measurement's block until KnownUnixNano are present
 	Meter            []Stated // statements on the meter, in order, starting with the registration
 	Algorithm        []Stated // statements on the module, in order, starting with the first approval; nil if unknown
-	// Corrections holds the corrections of statements on the meter, and the doubts (see Marks), in order.
+	// Corrections holds the corrections of statements on the meter, and the doubts (see SubjectsOfMarks), in order.
 	Corrections []Stated
 	// Reveals holds reveals of canary tests, in order. Whole does not cover them.
 	Reveals []Stated

@@ -31,26 +31,14 @@ const (
 	MarkDoubtful  = "DOUBTFUL"
 )
 
-// SubjectsOfMarks returns the subjects of the statements that Marks needs for the measurements that a meter made with
-// a module. A subject that ends in a slash is a prefix.
+// SubjectsOfMarks returns the subjects of the corrections and doubts that can concern the measurements that a meter
+// made with a module. A subject that ends in a slash is a prefix.
 func SubjectsOfMarks(meter string, module digest.Digest) []string {
 	return []string{
 		record.SubjectCorrection(meter),
 		record.SubjectDoubt(record.SubjectMeter(meter)), record.SubjectDoubt(record.SubjectAlgorithm(module)),
 		record.SubjectDoubt("statement/"),
 	}
-}
-
-// Marks returns the corrections and doubts that concern the capture of the measurement at index. onMeter holds all
-// statements on the meter, and the second list holds the doubts and the corrections of those statements. Both lists
-// are in log order. Doubts about other subjects are ignored.
-func Marks(m *Measurement, index uint64, onMeter, corrections []Stated) ([]Mark, error) {
-	set, err := NewObjectionSet(m.Sample.MeterID, m.Claim.Algorithm, &Lives{Meter: onMeter, Corrections: corrections})
-	if err != nil {
-		return nil, err
-	}
-	_, marks := set.to(CaseOf(m, index, nil))
-	return marks, nil
 }
 
 // marks adds the objections from corrections and doubts. meter is the state after all statements.

@@ -191,16 +191,6 @@ func (c *read) reading(m *Measurement, index uint64, report *Report, whole bool)
 	return reading
 }
 
-// Objections is like StandingOf, but l may be nil.
-//
-// Deprecated: Use [ObjectionSet], which reads the statements once for any number of measurements.
-func (l *Lives) Objections(m *Measurement, index uint64) (*Standing, error) {
-	if l == nil {
-		return new(Standing), nil
-	}
-	return StandingOf(m, index, l)
-}
-
 func (r *Reader) contents(ctx context.Context, m *Measurement, table uint32) (*read, error) {
 	named := terms{m.Claim.Registration, m.Approval, table}
 	c := r.known[named]

@@ -219,12 +219,11 @@ func TestAbsentInputsGiveNoAnswer(t *testing.T) {
 		(*receipt.Summary)(nil).Figure(receipt.CertifiedValue) != nil || (*receipt.Contents)(nil).NeededTable() != "" {
 		t.Error("nil gives a result")
 	}
-	for lives, want := range map[*receipt.Lives]int{nil: 0, c.Lives: 2} {
-		if got := must(lives.Objections(m, s.index)).Against; len(got) != want {
-			t.Errorf("got %q, want %d objections", got, want)
-		}
+	if got := must(receipt.StandingOf(m, s.index, c.Lives)).Against; len(got) != 2 {
+		t.Errorf("got %q, want 2 objections", got)
 	}
-	if got := must(receipt.Marks(m, s.index, nil, c.Lives.Corrections[1:])); len(got) != 1 {
+	onlyDoubt := &receipt.Lives{Corrections: c.Lives.Corrections[1:]}
+	if got := must(receipt.StandingOf(m, s.index, onlyDoubt)).Marks; len(got) != 1 {
 		t.Errorf("without the meter's history, the marks are %v; want the doubt", got)
 	}
 	for want, lives := range map[string]*receipt.Lives{"no statements": {}, "follows the measurement": c.Lives} {

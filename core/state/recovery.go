@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -347,10 +346,4 @@ func onlyReplicasDiffer(before, after *recordv1.NetworkConfig) error {
 			"a recovery can change only replicas and quorum; make other changes after the network resumes")
 	}
 	return nil
-}
-
-// RecoveryBase returns the size and root of the tree that a recovery continues.
-func RecoveryBase(r *recordv1.Recovery) (size uint64, root digest.Digest, err error) {
-	root, err = record.Digest32("root", r.GetRoot())
-	return r.GetSize(), root, err
 }

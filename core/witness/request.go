@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"github.com/lacre-metrology/lacre/core/digest"
-	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/tlog"
 )
 
@@ -28,12 +27,6 @@ func Request(old uint64, proof []digest.Digest, c tlog.Checkpoint, feeder tlog.L
 	}
 	b = append(append(append(b, '\n'), c.Body()...), '\n')
 	return append(append(b, feeder.Line()...), '\n')
-}
-
-// Cosigned is like Policy.Cosigned, for a single Ed25519 key.
-func Cosigned(v signature.Verifier, answer []byte, key tlog.VerifierKey, c tlog.Checkpoint) (tlog.Cosignature, error) {
-	s, err := new(Policy).Cosigned(v, answer, tlog.Witness{Key: key}, c)
-	return s.ed25519(), err
 }
 
 // Size parses a response of type SizeType.

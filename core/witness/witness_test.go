@@ -200,19 +200,19 @@ func TestRequestAndAnswer(t *testing.T) {
 	if want := "old 3\n" + root + "\n\n" + string(c.Body()) + "\n" + s.Feeder.Line() + "\n"; got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
-	k := vkey(t, "w-1", tlog.CosignerKey, key("w-1"))
+	k := tlog.Witness{Key: vkey(t, "w-1", tlog.CosignerKey, key("w-1"))}
 	line := s.Witnesses[0].Line()
 	for text, good := range map[string]bool{
 		line + "\n": true, line: true, "\u2014 w-1 AAAA\n" + line + "\n": true, "": false, "nonsense\n": false,
 		cosign(t, "w-2", c).Line() + "\n": false, strings.Replace(line, "w-1", "w-3", 1): false,
 	} {
-		if _, err := witness.Cosigned(signature.Direct{}, []byte(text), k, c); (err == nil) != good {
+		if _, err := new(witness.Policy).Cosigned(signature.Direct{}, []byte(text), k, c); (err == nil) != good {
 			t.Errorf("%q: %v", text, err)
 		}
 	}
 	other := c
 	other.Size++
-	if _, err := witness.Cosigned(signature.Direct{}, []byte(line), k, other); err == nil {
+	if _, err := new(witness.Policy).Cosigned(signature.Direct{}, []byte(line), k, other); err == nil {
 		t.Error("a cosignature of another checkpoint is taken")
 	}
 	for text, want := range map[string]uint64{"12\n": 12, "0": 0, "": 404, "-1\n": 404, "9223372036854775808\n": 404} {
@@ -265,8 +265,13 @@ func FuzzCosigned(f *testing.F) {
 	f.Add([]byte("7\n"))
 	f.Fuzz(func(t *testing.T, answer []byte) {
 		_, _ = witness.Size(answer)
-		found, err := witness.Cosigned(signature.Direct{}, answer, k, certificate.Checkpoint)
-		if err == nil && found.Verify(signature.Direct{}, k, certificate.Checkpoint) != nil {
+		var policy witness.Policy
+		found, err := policy.Cosigned(signature.Direct{}, answer, tlog.Witness{Key: k}, certificate.Checkpoint)
+		if err != nil {
+			return
+		}
+		cosignature, err := tlog.ParseCosignature(found.Line())
+		if err != nil || cosignature.Verify(signature.Direct{}, k, certificate.Checkpoint) != nil {
 			t.Error("an answer counts that does not verify")
 		}
 	})

@@ -200,8 +200,12 @@ var reads = map[string]func(context.Context, *view.View) error{
 	},
 	"replay": func(ctx context.Context, v *view.View) error {
 		request := &ledgerv1.StreamBlocksRequest{View: blocks.Statements, StopAtHead: true}
-		_, err := history.ReadNodes(blocks.Stream(ctx, v, request), v.Trust)
-		return err
+		for _, err := range blocks.Stream(ctx, v, request) {
+			if err != nil {
+				return err
+			}
+		}
+		return nil
 	},
 }
 

@@ -21,11 +21,6 @@ import (
 	"github.com/lacre-metrology/lacre/platform/version"
 )
 
-// Settle does nothing.
-//
-// Deprecated: the service manager decides how Linux schedules a service; see deploy/systemd and docs/adr/0019.
-func Settle() {}
-
 // Stderr returns writers to standard error for a long-running program that does not use Main. Call it before any use
 // of gRPC. From then on, a closed pipe on standard output or error no longer ends the process.
 //

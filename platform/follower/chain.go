@@ -136,10 +136,6 @@ func (c *chain) replay(leaves []state.Leaf) (*state.Sealed, error) {
 	return sealed, err
 }
 
-// Leaves returns the leaves of a block served in the administrative view, in the form that
-// state.ReplayAdministrative takes.
-func Leaves(b *ledgerv1.StreamBlocksResponse) ([]state.Leaf, error) { return blocks.Leaves(b) }
-
 // outdatedError reports that the network's genesis configuration requires a later build. Every replica would serve
 // the same configuration.
 type outdatedError struct{ error }

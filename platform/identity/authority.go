@@ -3,7 +3,6 @@ package identity
 import (
 	"bytes"
 	"crypto"
-	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/x509"
@@ -77,21 +76,8 @@ func (a *Authority) PEM() []byte { return certificatePEM(a.certificate) }
 // DER returns the authority's certificate in DER.
 func (a *Authority) DER() []byte { return bytes.Clone(a.certificate.Raw) }
 
-// Issue creates a certificate for a node's TLS key, in the file format that LoadCertified reads. The node's id is
-// the common name, and hosts are the DNS names or IP addresses that TLS tools match against.
-func (a *Authority) Issue(id string, public ed25519.PublicKey, hosts []string, from time.Time) ([]byte, error) {
-	return a.Certify(id, public, hosts, from, time.Time{})
-}
-
-// IssueUntil is like Issue but sets an expiry time.
-//
-// Deprecated: use Certify.
-func (a *Authority) IssueUntil(id string, public ed25519.PublicKey, hosts []string, from,
-	until time.Time) ([]byte, error) {
-	return a.Certify(id, public, hosts, from, until)
-}
-
-// Certify is like Issue but takes a public key of any kind and an expiry time. A zero expiry time means that the
+// Certify creates a certificate for a node's TLS key, in the file format that LoadCertified reads. The node's id is
+// the common name, and hosts are the DNS names or IP addresses that TLS tools match against. If until is zero, the
 // certificate never expires.
 func (a *Authority) Certify(id string, public crypto.PublicKey, hosts []string, from,
 	until time.Time) ([]byte, error) {

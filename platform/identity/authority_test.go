@@ -28,7 +28,7 @@ func certified(t *testing.T, hosts ...string) (keyPath, certificatePath string, 
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := authority.Issue("replica-institute", node.PublicKey(), hosts, from)
+	text, err := authority.Certify("replica-institute", node.PublicKey(), hosts, from, time.Time{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -172,7 +172,7 @@ func TestTableIsComplete(t *testing.T) {
 }
 
 func TestErrorsPageMatchesTable(t *testing.T) {
-	want := rpcerror.Markdown()
+	want := errorsPage()
 	if *update {
 		if err := os.WriteFile(page, want, 0o644); err != nil {
 			t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
 
 const (
@@ -29,8 +30,8 @@ const (
 // storage while the replica runs.
 type background struct {
 	ledger *localLedger
-	cold   ColdConfig
-	expiry ExpiryConfig
+	cold   replica.ColdConfig
+	expiry replica.ExpiryConfig
 	log    *slog.Logger
 	warned bool // the record version was reported as too low for cold.records
 	steps  int  // completed since the replica last caught up

@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
+	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
 
 // Replicas move old raw vectors to cold storage while they work; from there they
@@ -31,7 +32,7 @@ func testReplicasMoveOldRawVectorsToColdStorage(t *testing.T) {
 		n := c.nodes[id]
 		n.config.SegmentBytes = segmentBytes
 		n.config.Admin.Listen = c.address()
-		n.config.Cold = ColdConfig{Store: filepath.Join(dir, id), After: time.Nanosecond}
+		n.config.Cold = replica.ColdConfig{Store: filepath.Join(dir, id), After: time.Nanosecond}
 	}
 	late, three := four[3], four[:3]
 	c.start(three...)

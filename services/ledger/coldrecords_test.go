@@ -22,6 +22,7 @@ import (
 	"github.com/lacre-metrology/lacre/services/ledger/internal/joining"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/owner"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
+	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
 
 // coldCluster runs three of four replicas until each has moved at least three tiles of records to a directory. It
@@ -33,7 +34,7 @@ func coldCluster(t *testing.T) (c *cluster, m *statetest.Meter, request *ledgerv
 	for _, id := range four {
 		n := c.nodes[id]
 		n.config.SegmentBytes, n.config.BlockInterval = segmentBytes, -1
-		n.config.Cold = ColdConfig{Store: filepath.Join(dir, id), After: time.Nanosecond, Records: true}
+		n.config.Cold = replica.ColdConfig{Store: filepath.Join(dir, id), After: time.Nanosecond, Records: true}
 	}
 	c.start(three...)
 	via := c.leader(three...)
@@ -88,7 +89,7 @@ func testRecordsInColdStorageAreServedRepairedAndRestored(t *testing.T) {
 	}
 	haltForBackup()
 	config := n.config
-	config.Cold = ColdConfig{}
+	config.Cold = replica.ColdConfig{}
 	if _, err := open(config, n.clock, n.log); err == nil || !strings.Contains(err.Error(), "cold.store") {
 		t.Errorf("started without its cold storage: %v", err)
 	}
@@ -294,7 +295,7 @@ func testRecordsStayBelowRecordVersion5(t *testing.T) {
 	for _, id := range three {
 		n := c.nodes[id]
 		n.config.SegmentBytes, n.config.BlockInterval = segmentBytes, -1
-		n.config.Cold = ColdConfig{Store: t.TempDir(), After: time.Nanosecond, Records: true}
+		n.config.Cold = replica.ColdConfig{Store: t.TempDir(), After: time.Nanosecond, Records: true}
 	}
 	c.start(three...)
 	via := c.leader(three...)

@@ -8,10 +8,4 @@ type (
 	Config = replica.Config
 	// Peer is replica.Peer.
 	Peer = replica.Peer
-	// Tiles is replica.Tiles.
-	Tiles = replica.Tiles
-	// ColdConfig is replica.ColdConfig.
-	ColdConfig = replica.ColdConfig
-	// ExpiryConfig is replica.ExpiryConfig.
-	ExpiryConfig = replica.ExpiryConfig
 )

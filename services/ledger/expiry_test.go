@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
+	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
 
 // dropsExpired is a cluster whose first two replicas dropped what expired, one of
@@ -28,7 +29,7 @@ func dropsExpired(t *testing.T) (c *cluster, m *statetest.Meter, before []byte) 
 		n.config.SegmentBytes, n.config.Admin.Listen = segmentBytes, c.address()
 		n.config.Expiry.Drop = i != 2
 		if i == 1 {
-			n.config.Cold = ColdConfig{Store: filepath.Join(dir, id), After: time.Nanosecond}
+			n.config.Cold = replica.ColdConfig{Store: filepath.Join(dir, id), After: time.Nanosecond}
 			n.config.Expiry.DeleteCold = true
 		}
 	}

@@ -36,6 +36,7 @@ import (
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/bft"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/ordering/raft"
+	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
 
 // This file runs whole clusters for rules_test.go and faults_test.go, and compares them with a second copy of the
@@ -112,7 +113,7 @@ func newCluster(t *testing.T, options statetest.Options, waiting ...statetest.Re
 		n := &node{cluster: c, log: logger(), config: Config{
 			NodeID: r.ID, DataDir: filepath.Join(dir, r.ID, "data"), Genesis: c.genesis,
 			Server: rpcserver.Config{Listen: addresses[2*i]}, RaftListen: addresses[2*i+1], Loopback: true,
-			Tiles: Tiles{Listen: c.address()},
+			Tiles: replica.Tiles{Listen: c.address()},
 		}}
 		n.config.TLSKey = c.key(dir, r.ID, "tls", tlsKey(r.ID))
 		n.config.SigningKey = c.key(dir, r.ID, "signing", r.Key)

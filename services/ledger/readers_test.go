@@ -28,6 +28,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/services/ledger/backup"
+	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
 
 // question is one way to read a measurement; the error is the first of the call.
@@ -194,7 +195,7 @@ func tilesFor(t *testing.T, c *cluster, observer *identity.Node) {
 	certificate := filepath.Join(dir, "web.crt")
 	c.must(os.WriteFile(certificate, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate()}),
 		0o600))
-	c.nodes[four[0]].config.Tiles = Tiles{Listen: "127.0.0.1:0", Certificate: certificate, Key: key}
+	c.nodes[four[0]].config.Tiles = replica.Tiles{Listen: "127.0.0.1:0", Certificate: certificate, Key: key}
 	c.start(four[0])
 	c.same(four...)
 	for who, want := range map[*identity.Node]int{nil: http.StatusForbidden, c.identity("nobody"): http.StatusForbidden,

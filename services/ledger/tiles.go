@@ -11,10 +11,11 @@ import (
 	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 	"github.com/lacre-metrology/lacre/platform/identity"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/tiles"
+	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
 
 // openTiles binds the public HTTP server, if one is configured.
-func (s *servers) openTiles(c Tiles, l *localLedger) (err error) {
+func (s *servers) openTiles(c replica.Tiles, l *localLedger) (err error) {
 	if c.Listen == "" {
 		return nil
 	}

@@ -24,6 +24,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/testing/testrand"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/tiles"
+	"github.com/lacre-metrology/lacre/services/ledger/replica"
 )
 
 // tile asks a replica's public HTTP side.
@@ -216,7 +217,7 @@ func TestTilesOverHTTPSTakeARenewedCertificate(t *testing.T) {
 	certificate(4, time.Unix(4000, 0))
 	c, _ := running(t)
 	c.halt(four[0])
-	c.nodes[four[0]].config.Tiles = Tiles{Listen: "127.0.0.1:0", Certificate: files.certificate, Key: files.key}
+	c.nodes[four[0]].config.Tiles = replica.Tiles{Listen: "127.0.0.1:0", Certificate: files.certificate, Key: files.key}
 	c.start(four[0])
 	connection, err := tls.Dial("tcp", c.nodes[four[0]].service.TilesAddr().String(),
 		&tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12})

@@ -28,16 +28,3 @@ func listen(target string, delay time.Duration, counter func() *atomic.Int64) (n
 	}
 	return p.Listener, nil
 }
-
-// Handshake waits for the round trip of a TCP handshake, given the delay each way.
-//
-// Deprecated: use Listen.
-func Handshake(delay time.Duration) { proxy.Handshake(delay) }
-
-// Carry forwards one direction of a connection until it ends, and then closes both ends. It calls later for the delay
-// of each piece, and arrives before it delivers the piece; arrives may block, and returns false to close.
-//
-// Deprecated: use Listen.
-func Carry(to, from net.Conn, later func() time.Duration, arrives func() bool) {
-	proxy.Carry(to, from, later, arrives)
-}

@@ -9,9 +9,6 @@ import (
 // prefix is the common prefix of this repository's import paths.
 const prefix = "github.com/lacre-metrology/lacre/"
 
-// forwarders maps each released package that has moved to a higher layer to its new place.
-var forwarders = map[string]string{"sandbox/audit": "audit"}
-
 // testsMayAlso lists imports that only a folder's tests may use, such as a network to test a tool against.
 var testsMayAlso = map[string][]string{
 	"audit": {"testbed"}, "operate": {"testbed"}, "client": {"testbed"},
@@ -78,8 +75,7 @@ func (all layers) against(dir string, imports, also []string) []string {
 		imported, ours := strings.CutPrefix(path, prefix)
 		to, _ := all.of(imported)
 		sameLayer := to == from || slices.Contains(l.folders, to) && !isService(to)
-		if ours && !sameLayer && !slices.Contains(l.mayImport, to) && !within(imported, also...) &&
-			imported != forwarders[dir] {
+		if ours && !sameLayer && !slices.Contains(l.mayImport, to) && !within(imported, also...) {
 			faults = append(faults, fmt.Sprintf("%s imports %s: %s may import only %v", dir, imported, from, l.mayImport))
 		}
 	}

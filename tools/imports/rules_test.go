@@ -67,8 +67,7 @@ func TestRules(t *testing.T) {
 		"a subject and testbed":  {"internal/intake/importer", "testbed/devnet", "internal/intake may import only"},
 		"a new subject":          {"internal/other/one", "core", "not decided"},
 		"the commands":           {"testbed/demo", "cli/internal/base", "testbed may import only"},
-		"a forwarder":            {"sandbox/audit", "audit", ""},
-		"beside the forwarder":   {"sandbox/fuel", "audit", "sandbox may import only"},
+		"a higher layer":         {"sandbox/fuel", "audit", "sandbox may import only"},
 		"a test's network":       {"operate/doctor", "testbed/devnet", ""},
 		"a folder without a row": {"elsewhere/one", "core", "not decided"},
 	} {

@@ -16,17 +16,18 @@ import (
 	"encoding/json"
 
 	"github.com/lacre-metrology/lacre/algorithms/campaign"
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
 )
 
 // Report is a test report: what was measured, with which tool, and the results.
 type Report struct {
-	Module   string               `json:"module_sha256"`
-	Engine   string               `json:"engine"` // sandbox or twin
-	Tool     string               `json:"tool_version"`
-	Held     bool                 `json:"held"`
-	Criteria []campaign.Criterion `json:"criteria"`
-	Note     string               `json:"note"`
-	Campaign campaign.Report      `json:"campaign"`
+	Module   string                 `json:"module_sha256"`
+	Engine   string                 `json:"engine"` // sandbox or twin
+	Tool     string                 `json:"tool_version"`
+	Held     bool                   `json:"held"`
+	Criteria []instrument.Criterion `json:"criteria"`
+	Note     string                 `json:"note"`
+	Campaign campaign.Report        `json:"campaign"`
 }
 
 // lineDepth is the nesting depth down to which each value gets a separate line.

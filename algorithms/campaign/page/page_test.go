@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/lacre-metrology/lacre/algorithms/campaign"
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/algorithms/sim"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
 )
@@ -30,12 +31,12 @@ func aReport(t *testing.T, wrong bool) *Report {
 				Passes: 2, Faults: sim.Faults, Severities: []float64{0, 0.5, 1}},
 		},
 	}
-	r, err := campaign.Run(t.Context(), c, func(input []byte, check bool) (campaign.Answer, error) {
+	r, err := campaign.Run(t.Context(), c, func(input []byte, check bool) (instrument.Answer, error) {
 		output := speed.Measure(input)
 		if wrong {
 			output[9] += 16 // 4,096 m/h of the first value
 		}
-		return campaign.Answer{Output: output, Checked: check, EnginesDiffer: wrong && check}, nil
+		return instrument.Answer{Output: output, Checked: check, EnginesDiffer: wrong && check}, nil
 	}, campaign.Options{})
 	if err != nil {
 		t.Fatal(err)

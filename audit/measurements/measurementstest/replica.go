@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
-	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -19,7 +18,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
-	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 	"github.com/lacre-metrology/lacre/internal/reading/blocks/blockstest"
 )
 
@@ -256,17 +254,4 @@ func Scales(t testing.TB) *Replica {
 	}
 	n.Measure([]int{0, 1}, receipttest.Capture{Meter: "m-2", Samples: receipttest.Pulse(900, 5)})
 	return &Replica{N: n}
-}
-
-// Blocks yields the ledger in the administrative view: statements and headers in full, and other leaves as
-// hashes.
-func (r *Replica) Blocks() history.Blocks {
-	return func(yield func(*ledgerv1.StreamBlocksResponse, error) bool) {
-		served := &blockstest.Replica{Network: r.N.Network}
-		for _, ref := range r.N.Store.Blocks {
-			if !yield(served.Block(ref.Height, blocks.Statements), nil) {
-				return
-			}
-		}
-	}
 }

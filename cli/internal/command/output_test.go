@@ -51,7 +51,8 @@ func TestOutputsAreCheckedFirst(t *testing.T) {
 	}
 	for _, args := range [][]string{{"audit", "--state", dir}, {"account", "--state", dir}, {"events", "--state", dir},
 		{"canary", "list", "--state", dir},
-		{"completeness", "prove", "m", "--from", "1", "--until", "2", "--out", dir}, {"module", "test", "speed", "--out",
+		{"completeness", "prove", "m", "--from", "1", "--until", "2", "--out", dir},
+		{"module", "test", "speed", "--out",
 			dir}} {
 		if args[0] != "module" {
 			args = append(args, "--trust", "../../../core/testdata/receipts/trust.bundle", "--server", closedAddress(t), "--spki",

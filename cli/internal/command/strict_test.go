@@ -25,7 +25,8 @@ var judgingCommands = []string{
 // plainCommands show no measured value and no sum of such values. Their purpose is not a verdict on a check.
 var plainCommands = []string{
 	"account list", "approval doubt", "approval draft", "approval export", "approval list", "approval show",
-	"approval status", "attack list", "attack show", "bench", "bench age", "bench audit", "bench endorsers", "bench feed",
+	"approval status",
+	"attack list", "attack show", "bench", "bench age", "bench audit", "bench endorsers", "bench feed",
 	"bench grid", "bench overload", "bench plan", "bench table", "bundle get", "canary prepare",
 	"certificate issue", "certificate list", "certificate new-ca", "certificate show", "config example",
 	"config list", "config show", "counterproof", "daily list", "daily outliers", "daily write", "dev", "dev kill",

@@ -323,7 +323,8 @@ func (m *MeterFlags) unanswered(opened *meter.Meter, waited time.Duration, err e
 	if strings.Contains(stats.LastError, "lacre trust update") {
 		waiting := plural.Phrase(stats.Pending, "sample waits in the outbox until its receipt is verified",
 			"samples wait in the outbox until their receipts are verified")
-		return fmt.Errorf(`%s; the next "lacre meter send" asks again; the last error was: %s`, waiting, stats.LastError)
+		return fmt.Errorf(`%s; the next "lacre meter send" asks again; the last error was: %s`,
+			waiting, stats.LastError)
 	}
 	waiting := plural.Phrase(stats.Pending, `sample waits in the outbox, and the next "lacre meter send" sends it`,
 		`samples wait in the outbox, and the next "lacre meter send" sends them`)

@@ -95,7 +95,7 @@ func (p *Proxy) serve(near net.Conn) {
 	if !p.admit(near) {
 		return
 	}
-	Handshake(p.later())
+	handshake(p.later())
 	far, err := net.DialTimeout("tcp", p.target, 5*time.Second)
 	if err != nil {
 		return // the target is down, so the client sees its connection close
@@ -152,9 +152,9 @@ func (c counted) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// Handshake waits for the round trip of a TCP handshake, given the delay each way. The kernel completes the handshake
+// handshake waits for the round trip of a TCP handshake, given the delay each way. The kernel completes the handshake
 // with a proxy at once, so the proxy holds back the client's first bytes instead.
-func Handshake(delay time.Duration) { <-time.After(2 * delay) }
+func handshake(delay time.Duration) { <-time.After(2 * delay) }
 
 // piece is a chunk of bytes in flight, with its arrival time.
 type piece struct {

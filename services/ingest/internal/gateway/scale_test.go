@@ -24,6 +24,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/node/pace"
+	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
@@ -169,7 +170,7 @@ func simulate(t *testing.T, organisations, each int, perSample time.Duration, f 
 	chain := follower.NewChain(s.id)
 	for height := range l.Height() + 1 {
 		block := l.Block(height)
-		leaves, err := follower.Leaves(block)
+		leaves, err := blocks.Leaves(block)
 		if err := errors.Join(err, chain.Add(height, leaves, block.GetCertificate())); err != nil {
 			t.Fatal(err)
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
 )
@@ -50,7 +51,7 @@ func lived(t *testing.T) (*follower.Snapshot, []receipt.Stated) {
 	var about []receipt.Stated
 	for height := range l.Height() + 1 {
 		block := l.Block(height)
-		leaves, err := follower.Leaves(block)
+		leaves, err := blocks.Leaves(block)
 		if err != nil {
 			t.Fatal(err)
 		}

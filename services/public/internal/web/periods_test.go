@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/objections"
+	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
 )
@@ -34,7 +35,7 @@ func follow(t *testing.T, l *ledgertest.Ledger) followed {
 	var onMeter, onModule []receipt.Stated
 	for height := range l.Height() + 1 {
 		block := l.Block(height)
-		leaves, err := follower.Leaves(block)
+		leaves, err := blocks.Leaves(block)
 		if err == nil {
 			err = chain.Add(height, leaves, block.GetCertificate())
 		}

@@ -1,20 +1,22 @@
-package rpcerror
+package rpcerror_test
 
 import (
 	"bytes"
 	"fmt"
 	"strings"
 	"unicode"
+
+	"github.com/lacre-metrology/lacre/platform/rpcerror"
 )
 
-// Markdown renders docs/reference/errors.md from the table; a test compares the two.
-func Markdown() []byte {
+// errorsPage renders docs/reference/errors.md from the table.
+func errorsPage() []byte {
 	var out bytes.Buffer
 	out.WriteString(`# Errors
 
 Generated from the table in ` + "`platform/rpcerror/reasons.go`" + ` by ` + "`go test ./platform/rpcerror -update`" + `; do not edit.
 
-Every refusal carries one of these reasons: in ` + "`google.rpc.ErrorInfo.reason`" + ` (domain ` + "`" + Domain + "`" + `) of a gRPC status, and in
+Every refusal carries one of these reasons: in ` + "`google.rpc.ErrorInfo.reason`" + ` (domain ` + "`" + rpcerror.Domain + "`" + `) of a gRPC status, and in
 the ` + "`reason`" + ` field of responses with several outcomes. The detail says what is wrong, with the
 expected and actual values if there are any. *Permanent* means that the same bytes, sent again later, cannot be
 accepted; a meter's outbox moves such a sample to its refused store, and keeps and resends all other samples.
@@ -24,7 +26,7 @@ accepted; a meter's outbox moves such a sample to its refused store, and keeps a
 		title     string
 	}{{true, "Permanent"}, {false, "Not permanent"}} {
 		fmt.Fprintf(&out, "\n## %s\n\n| Reason | gRPC code | Meaning | What to do |\n|---|---|---|---|\n", part.title)
-		for _, entry := range Reasons {
+		for _, entry := range rpcerror.Reasons {
 			if entry.Permanent == part.permanent {
 				fmt.Fprintf(&out, "| `%s` | %s | %s | %s |\n", entry.Reason, wireName(entry.Code.String()), entry.Meaning,
 					entry.Remedy)

@@ -1,4 +1,4 @@
-package tabular
+package table
 
 import "testing"
 
@@ -7,7 +7,7 @@ func TestTextStaysText(t *testing.T) {
 		"": "", "plain": "plain", "a=b": "a=b", "=1+1": "'=1+1", "+49": "'+49", "-": "'-", "@x": "'@x", "\tx": "'\tx",
 		"two\nlines\r\nmore": "two lines more",
 	} {
-		if got := TextCell(text); got != want {
+		if got := Guard(text); got != want {
 			t.Errorf("%q becomes %q, want %q", text, got, want)
 		}
 	}
