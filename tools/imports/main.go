@@ -1,5 +1,6 @@
 // Command imports checks that imports follow the layers in the layout table of docs/architecture.md, that core stays
-// pure, and that only the view connects to the ledger. It runs in the repository's root and prints each violation.
+// pure, that only the view connects to the ledger, and that nothing is deprecated. It runs in the repository's root
+// and prints each violation.
 package main
 
 import (
@@ -10,6 +11,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 )
 
@@ -39,7 +41,11 @@ func run() error {
 	if err != nil {
 		return err
 	}
-	if faults := append(all.check(packages), connections...); len(faults) > 0 {
+	deprecations, err := checkDeprecations(os.DirFS("."))
+	if err != nil {
+		return err
+	}
+	if faults := slices.Concat(all.check(packages), connections, deprecations); len(faults) > 0 {
 		return errors.New(strings.Join(faults, "\n"))
 	}
 	return nil
