@@ -9,10 +9,7 @@ tool (
 	google.golang.org/protobuf/cmd/protoc-gen-go
 )
 
-require (
-	golang.org/x/exp v0.0.0-20261211212107-2c960c75c82f
-	golang.org/x/tools v0.54.0
-)
+require golang.org/x/tools v0.54.0
 
 require (
 	github.com/aclements/go-moremath v0.0.0-20210112150236-f10218a38794 // indirect
