@@ -60,12 +60,12 @@ func release(t *testing.T) {
 
 		"README.md":  "Call `client.Mentioned`.\n",
 		packagesPage: packagesTable,
-		indexPage:    "# Index\n\n## Start\n\n- [Guide](guide.md)\n\n## Releases\n\n- [Old](old.md)\n",
-		"docs/guide.md": "`Follow` obeys `Config.Key` and `Limit`.\n\n" +
+		indexPage:    "# Index\n\n## Start\n\n- [Guide](../guide.md)\n\n## Releases\n\n- [Old](../old.md)\n",
+		"guide.md": "`Follow` obeys `Config.Key` and `Limit`.\n\n" +
 			"```go\n" + importsTrust + "func main() { trust.Parse() }\n```\n",
-		baselineFile:  "earlier package earlier\n",
-		"docs/old.md": "`client.Old`\n",
-		changelog:     "# Changelog\n",
+		baselineFile: "earlier package earlier\n",
+		"old.md":     "`client.Old`\n",
+		changelog:    "# Changelog\n",
 	})
 	if err := write(); err != nil {
 		t.Fatal(err)

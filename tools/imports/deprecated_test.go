@@ -15,7 +15,7 @@ func TestNothingMayBeDeprecated(t *testing.T) {
 		"a flag":          {"a/a.go", "package p\nvar _ = flags.MarkDeprecated(`to`, `use --until`)\n", "a/a.go:2 "},
 		"a command":       {"a/a.go", "package p\nvar _ = cobra.Command{Deprecated: `use sign`}\n", "a/a.go:2 "},
 		"generated code":  {"gen/a/a.go", notice, ""},
-		"a page":          {"docs/a.md", notice, ""},
+		"a page":          {"a.md", notice, ""},
 		"a mention":       {"a/a.go", "package p\n// The library says Deprecated: of its encoder.\n", ""},
 		"a string":        {"a/a.go", "package p\nconst s = `\n// Deprecated: use G.`\n", ""},
 	} {
