@@ -37,12 +37,8 @@ func FuzzRead(f *testing.F) {
 				t.Errorf("genuine: %q", c.Payload)
 			}
 		}
-		if plan, err := charging.NewPlan(records, public, nil); err == nil {
-			for _, s := range plan.Import {
-				if _, _, err := s.Recording(); err != nil {
-					t.Errorf("%v", err)
-				}
-			}
+		if _, err := new(charging.Ledger).Plan(public.Point().Parameters(), records); err != nil {
+			t.Error(err)
 		}
 	})
 }

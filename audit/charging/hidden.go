@@ -19,7 +19,7 @@ func (p *planner) isHidden(r *run) bool {
 		}
 		isOwnSession := func(e *account.Entry) bool { return e.IsSession() && pg.belongsTo(e) }
 		if p.findTransaction(pg.FirstPage(), isOwnSession) != nil {
-			return false // only version 1.0.0 plans such a page
+			return false // the pages of a session that version 1.0.0 measured are planned again
 		}
 		return p.sharesNumberWithLaterPage(pg) || p.isOvertakenAcrossRestart(pg)
 	})

@@ -53,7 +53,7 @@ func TestAPageThatDisprovesAVoidSessionMakesEarlierBillsIncomplete(t *testing.T)
 func sessionsAcrossARestart(t *testing.T, secondBegin int64) (m *importer, first, second []*charging.Record) {
 	t.Helper()
 	w := &world{t: t, running: true, page: 7, total: 1000, now: month(0)}
-	m = &importer{t: t, key: key(t), version: 2}
+	m = &importer{t: t, key: key(t)}
 	m.take(w.threePages("G")...)
 	w.page, w.now = 1, month(1)+86_400
 	first = w.threePages("G")
@@ -100,7 +100,7 @@ func TestAnImplausibleTotalDoesNotPairTwoSessions(t *testing.T) {
 	w.charge(700)
 	secondEnd := w.sign(w.reading("E", "G"))
 
-	m := &importer{t: t, key: key(t), version: 2}
+	m := &importer{t: t, key: key(t)}
 	m.take(firstBegin, firstEnd, secondBegin)
 	m.take(secondEnd)
 	if got := m.bill(0, 0).Registers[0].Amount; got != 700_000 {
@@ -126,7 +126,7 @@ func TestAnUndatedSessionThatFitsAGapMakesItsBillIncomplete(t *testing.T) {
 	session(3, month(2)+86_400)
 	session(4, month(3)+86_400)
 
-	m := &importer{t: t, key: key(t), version: 2}
+	m := &importer{t: t, key: key(t)}
 	m.take(w.records...)
 	if bill := m.bill(month(1), month(2)); bill.Complete {
 		t.Errorf("the bill is complete: %+v", bill)
@@ -139,7 +139,7 @@ func TestAnUndatedSessionThatFitsAGapMakesItsBillIncomplete(t *testing.T) {
 // A begin with an unset clock is recorded together with a page from April. The whole session arrives later.
 func TestAFragmentThatPassesTheEndOfItsSessionDoesNotDateThatSession(t *testing.T) {
 	w := &world{t: t, running: true, page: 7, total: 1000, now: month(2)}
-	m := &importer{t: t, key: key(t), version: 2}
+	m := &importer{t: t, key: key(t)}
 	m.take(w.threePages("G")...)
 	w.page = 1
 	w.unset = true

@@ -1,13 +1,22 @@
 package charging
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/audit/internal/station/account"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 )
+
+// ErrOutdatedModule reports that records would add a measurement to a station on version 1.0.0 of the module.
+var ErrOutdatedModule = errors.New("the station uses the module ocmf 1.0.0, which misreads sessions, so no new " +
+	"records are imported")
+
+const moveRemedy = `approve and install ocmf 2.0.0, move the station with "lacre meter parameters METER --module ` +
+	`'ocmf 2.0.0' --reason TEXT", and repeat the import; see docs/charging-records.md`
 
 // Ledger summarises the measurements of one station that are on the ledger, using about 250 bytes per measurement. The
 // zero value is empty. A Ledger is not safe for concurrent use.
@@ -87,7 +96,10 @@ type Measurement struct {
 // Plan checks records against a station's registered parameters, which give its key and its module version, and
 // compares them with the ledger. It does not change l. Its cost grows with the records and only logarithmically with
 // the ledger, unless the station reuses page numbers very often, or has no running total and pages that wait behind
-// later ones. It fails only if the parameters are invalid.
+// later ones.
+//
+// Plan fails if the parameters are invalid. If they are those of version 1.0.0, it returns ErrOutdatedModule instead of
+// a batch with anything to import.
 func (l *Ledger) Plan(parameters []int64, records []*Record) (*Batch, error) {
 	key, err := KeyOf(parameters)
 	if err != nil {
@@ -112,6 +124,9 @@ func (l *Ledger) Plan(parameters []int64, records []*Record) (*Batch, error) {
 		p.planRun(r)
 	}
 	p.recordNewlyHiddenRuns()
+	if p.version1 && len(p.batch.Import) > 0 {
+		return nil, remedy.With(ErrOutdatedModule, moveRemedy)
+	}
 	p.batch.Known = len(p.knownSessions)
 	return &p.batch, nil
 }

@@ -33,7 +33,6 @@ func signed(t testing.TB, payload string) *charging.Record {
 type importer struct {
 	t        *testing.T
 	key      *charging.Key
-	version  int
 	ledger   charging.Ledger
 	rows     []abi.Output
 	imported []charging.Measurement
@@ -45,16 +44,18 @@ func (m *importer) add(result abi.Output) {
 	m.rows = append(m.rows, result)
 }
 
-func (m *importer) module() (parameters []int64, twin func([]byte) []byte) {
-	if m.version == 1 {
-		return m.key.Parameters(), ocmf.Measure
-	}
-	return m.key.Point().Parameters(), ocmf2.Measure
-}
-
 func (m *importer) measure(text string) abi.Output {
 	m.t.Helper()
-	parameters, twin := m.module()
+	return m.run(ocmf2.Measure, m.key.Point().Parameters(), text)
+}
+
+func (m *importer) measureAsVersion1(text string) abi.Output {
+	m.t.Helper()
+	return m.run(ocmf.Measure, m.key.Parameters(), text)
+}
+
+func (m *importer) run(twin func([]byte) []byte, parameters []int64, text string) abi.Output {
+	m.t.Helper()
 	samples, err := ocmf.Samples(text)
 	if err != nil {
 		m.t.Fatal(err)
@@ -73,8 +74,7 @@ func (m *importer) measure(text string) abi.Output {
 
 func (m *importer) take(records ...*charging.Record) *charging.Batch {
 	m.t.Helper()
-	parameters, _ := m.module()
-	batch, err := m.ledger.Plan(parameters, append(m.waiting, records...))
+	batch, err := m.ledger.Plan(m.key.Point().Parameters(), append(m.waiting, records...))
 	if err != nil {
 		m.t.Fatal(err)
 	}
@@ -145,15 +145,11 @@ func example(t *testing.T, name string, withDriver bool) ([]*charging.Record, *c
 	return records, key(t)
 }
 
-// variants runs a test for both module versions, with and without a driver.
-func variants(t *testing.T, test func(t *testing.T, version int, withDriver bool)) {
+// variants runs a test with and without a driver.
+func variants(t *testing.T, test func(t *testing.T, withDriver bool)) {
 	t.Helper()
-	for _, version := range []int{1, 2} {
-		for _, withDriver := range []bool{false, true} {
-			t.Run(fmt.Sprintf("version %d, driver %t", version, withDriver), func(t *testing.T) {
-				test(t, version, withDriver)
-			})
-		}
+	for _, withDriver := range []bool{false, true} {
+		t.Run(fmt.Sprintf("driver %t", withDriver), func(t *testing.T) { test(t, withDriver) })
 	}
 }
 
@@ -184,10 +180,10 @@ func TestExamples(t *testing.T) {
 		"empty-month":        {from: 2, until: 3, complete: true},
 		"two-points":         {energy: 10, complete: true, left: 1},
 	}
-	variants(t, func(t *testing.T, version int, withDriver bool) {
+	variants(t, func(t *testing.T, withDriver bool) {
 		for name, want := range examples {
 			records, key := example(t, name, withDriver)
-			m := importer{t: t, key: key, version: version}
+			m := importer{t: t, key: key}
 			batch := m.take(records...)
 			if len(batch.Waiting) != want.waiting || len(batch.Left) != want.left ||
 				want.left > 0 && !strings.HasPrefix(batch.Left[0].Cause, "from another station") {
@@ -199,7 +195,7 @@ func TestExamples(t *testing.T) {
 			}
 			bound := func(n int) int64 { return month(n) * int64(min(n, 1)) }
 			s := m.bill(bound(want.from), bound(want.until))
-			if s.Registers[0].Amount != want.energy*kWh || version == 2 && s.Registers[1].Amount != want.export*kWh ||
+			if s.Registers[0].Amount != want.energy*kWh || s.Registers[1].Amount != want.export*kWh ||
 				s.Complete != want.complete || !strings.Contains(fmt.Sprint(s.Missing, s.Notes), want.says) {
 				t.Errorf("%s: %+v", name, s)
 			}
@@ -238,9 +234,10 @@ func TestVerifyExamples(t *testing.T) {
 	}
 }
 
-// Version 1.0.0 has certified wrong results. They are replaced when the records are imported again.
+// Version 1.0.0 has certified wrong results. They are replaced when the station has moved, and the records are
+// imported again.
 func TestEarlierResultsAreReplaced(t *testing.T) {
-	variants(t, func(t *testing.T, version int, withDriver bool) {
+	variants(t, func(t *testing.T, withDriver bool) {
 		for name, want := range map[string]struct {
 			energy           int64
 			before, complete bool
@@ -249,16 +246,16 @@ func TestEarlierResultsAreReplaced(t *testing.T) {
 			"export-first": {20, true, true}, "cable-loss": {29, true, true},
 		} {
 			records, key := example(t, name, withDriver)
-			m := importer{t: t, key: key, version: 1}
+			m := importer{t: t, key: key}
 			text := ocmf.Extract(records[0].Payload)
 			if len(records) > 1 {
 				text += ocmf.Extract(records[len(records)-1].Payload)
 			}
-			m.add(m.measure(text))
+			m.add(m.measureAsVersion1(text))
 			if s := m.bill(0, 0); s.Complete != want.before {
 				t.Errorf("%s, before: %+v", name, s)
 			}
-			m.version = version
+			m.expectOnVersion1(records, false)
 			m.take(records...)
 			if s := m.bill(0, 0); s.Registers[0].Amount != want.energy*kWh || s.Complete != want.complete {
 				t.Errorf("%s: %+v", name, s)
@@ -272,7 +269,7 @@ func TestEarlierResultsAreReplaced(t *testing.T) {
 
 // A session with more pages than the module checks becomes an extract, and an error in any page still voids it.
 func TestLongSessions(t *testing.T) {
-	variants(t, func(t *testing.T, version int, withDriver bool) {
+	variants(t, func(t *testing.T, withDriver bool) {
 		for _, pages := range []int{ocmf2.MaxPages, ocmf2.MaxPages + 1} {
 			for _, status := range []string{"G", "M"} {
 				w := world{t: t, running: true, driver: withDriver, page: 1, total: 100, now: month(1)}
@@ -282,13 +279,13 @@ func TestLongSessions(t *testing.T) {
 					w.sign(w.reading("C", map[bool]string{true: status, false: "G"}[i == 5]))
 				}
 				w.sign(w.reading("E", "G"))
-				m := importer{t: t, key: key(t), version: version}
+				m := importer{t: t, key: key(t)}
 				for _, r := range w.records {
 					m.take(r)
 				}
 				s := m.bill(0, 0)
 				if extract := m.imported[0].Sealed != ""; len(m.waiting) > 0 || s.Complete != (status == "G") ||
-					version == 2 && extract != (withDriver || pages > ocmf2.MaxPages) ||
+					extract != (withDriver || pages > ocmf2.MaxPages) ||
 					status == "G" && s.Registers[0].Amount != int64(pages-2)*1000 {
 					t.Errorf("%d pages, status %s: extract %t, %+v", pages, status, extract, s)
 				}
@@ -307,7 +304,7 @@ func TestFiscalReadingClosesAPeriod(t *testing.T) {
 		w.now = month(2)
 		w.charge(moved)
 		w.fiscalReading()
-		m := importer{t: t, key: key(t), version: 2}
+		m := importer{t: t, key: key(t)}
 		m.take(w.records...)
 		if s := m.bill(month(1), month(2)); s.Complete != (moved == 0) {
 			t.Errorf("the register moved by %d Wh: %+v", moved, s)
@@ -338,7 +335,7 @@ func TestTheStartOfAPeriodMustBeProven(t *testing.T) {
 			w.sign(begin, w.reading("E", "G"))
 			c.moved = 0
 		}
-		m := importer{t: t, key: key(t), version: 2}
+		m := importer{t: t, key: key(t)}
 		m.take(w.records...)
 		if b := m.bill(month(1), month(2)); b.Complete != c.complete || len(b.Missing) > 0 || !m.bill(0, month(2)).Complete {
 			t.Errorf("%s:\n%s", name, b)
@@ -350,9 +347,9 @@ func TestTheStartOfAPeriodMustBeProven(t *testing.T) {
 func TestAVendorsTotalIsAddedLater(t *testing.T) {
 	for _, name := range []string{"xv", "dzg"} {
 		records, key := example(t, name, false)
-		now := importer{t: t, key: key, version: 2}
+		now := importer{t: t, key: key}
 		now.take(records...)
-		m := importer{t: t, key: key, version: 2}
+		m := importer{t: t, key: key}
 		for _, result := range now.rows {
 			result.Values = slices.Clone(result.Values)
 			clear(result.Values[ocmf2.ValueTotalBegin : ocmf2.ValueTotalRegister+1])

@@ -10,7 +10,8 @@ import (
 
 // Version 1.0.0 of the module gives the same refusal for a lone page of a session as for a reading between sessions.
 // If the register restarts with each session, a bill takes such a filler for a reading if it has the last session's
-// energy. Only the importer sees the difference, so it records a lone page with a register of zero.
+// energy. A filler with a register of zero is known to be a lone page. For any other filler, only the importer sees
+// the difference.
 
 // mayPassForReading reports whether pg continues a session whose begin is missing, and a bill could overlook that in
 // a filler with the page's register.

@@ -7,12 +7,12 @@ import (
 	"github.com/lacre-metrology/lacre/audit/charging"
 )
 
-// forEachSessionRegister runs test on stations of version 1.0.0 whose only register restarts with each session.
+// forEachSessionRegister runs test on stations whose only register restarts with each session.
 func forEachSessionRegister(t *testing.T, test func(t *testing.T, w *world, m *importer)) {
 	t.Helper()
 	for name, resetsTotal := range map[string]bool{"own code": false, "code of a total": true} {
 		t.Run(name, func(t *testing.T) {
-			test(t, &world{t: t, perSession: true, resetsTotal: resetsTotal}, &importer{t: t, key: key(t), version: 1})
+			test(t, &world{t: t, perSession: true, resetsTotal: resetsTotal}, &importer{t: t, key: key(t)})
 		})
 	}
 }
@@ -63,27 +63,25 @@ func TestARepeatedEndLeavesTheBillComplete(t *testing.T) {
 	})
 }
 
-// Release 0.6.0 recorded a lone end exactly like a reading.
+// Release 0.6.0 recorded a lone end for version 1.0.0 exactly like a reading.
 func TestAnotherImportRevealsALoneEnd(t *testing.T) {
-	for version := 1; version <= 2; version++ {
-		forEachSessionRegister(t, func(t *testing.T, w *world, m *importer) {
-			records := w.pagesAround("E")
-			m.take(records[:2]...)
-			m.add(m.measure(ocmf.Extract(
-				`{"PG":"T3","RD":[{"TM":"2026-01-02T00:00:00,000+0000","TX":"B","RV":500,"RU":"Wh","ST":"G"}]}`)))
-			m.take(records[3:]...)
-			if b := m.bill(month(1), month(2)); !b.Complete {
-				t.Fatalf("the ledger should look like that of a sound station:\n%s", b)
-			}
+	forEachSessionRegister(t, func(t *testing.T, w *world, m *importer) {
+		records := w.pagesAround("E")
+		m.add(m.measureAsVersion1(ocmf.Extract(records[0].Payload) + ocmf.Extract(records[1].Payload)))
+		m.add(m.measureAsVersion1(ocmf.Extract(
+			`{"PG":"T3","RD":[{"TM":"2026-01-02T00:00:00,000+0000","TX":"B","RV":500,"RU":"Wh","ST":"G"}]}`)))
+		m.add(m.measureAsVersion1(ocmf.Extract(records[3].Payload) + ocmf.Extract(records[4].Payload)))
+		if b := m.bill(month(1), month(2)); !b.Complete {
+			t.Fatalf("the ledger should look like that of a sound station:\n%s", b)
+		}
+		m.expectOnVersion1(records, false)
 
-			m.version = version
-			m.take(records...)
-			if b := m.bill(month(1), month(2)); b.Complete {
-				t.Errorf("version %d: the bill is still complete:\n%s", version, b)
-			}
-			if again := m.take(records...); len(again.Import) > 0 {
-				t.Errorf("version %d: imported again: %s", version, again.Import[0].Text)
-			}
-		})
-	}
+		m.take(records...)
+		if b := m.bill(month(1), month(2)); b.Complete {
+			t.Errorf("the bill is still complete:\n%s", b)
+		}
+		if again := m.take(records...); len(again.Import) > 0 {
+			t.Errorf("imported again: %s", again.Import[0].Text)
+		}
+	})
 }

@@ -20,7 +20,7 @@ func (w *world) twoPages(page, at int64) []*charging.Record {
 // A session begins with T3 and never ends. After a restart, another session has T3.
 func TestAWaitingPageWithTheNumberOfALaterOneMakesTheBillIncomplete(t *testing.T) {
 	w := &world{t: t, perSession: true}
-	m := &importer{t: t, key: key(t), version: 2}
+	m := &importer{t: t, key: key(t)}
 	m.take(w.twoPages(1, month(0))...)
 	m.take(w.twoPages(3, month(1)+20*86_400)...)
 	m.take(w.twoPages(5, month(2)+86_400)...)
@@ -29,7 +29,7 @@ func TestAWaitingPageWithTheNumberOfALaterOneMakesTheBillIncomplete(t *testing.T
 
 func TestASessionIsBilledAlthoughItsBeginWasImportedAsAFragment(t *testing.T) {
 	w := &world{t: t, perSession: true}
-	m := &importer{t: t, key: key(t), version: 2}
+	m := &importer{t: t, key: key(t)}
 	m.take(w.twoPages(1, month(0))...)
 	w.unset = true
 	afterRestart := w.twoPages(1, month(1))
@@ -48,7 +48,7 @@ func TestASessionIsBilledAlthoughItsBeginWasImportedAsAFragment(t *testing.T) {
 // A begin in January is paired with an end in March, and the other two pages are lost.
 func TestAPairThatSpansAnotherSessionWithItsPagesMakesEarlierBillsIncomplete(t *testing.T) {
 	w := &world{t: t, perSession: true}
-	m := &importer{t: t, key: key(t), version: 2}
+	m := &importer{t: t, key: key(t)}
 	m.take(w.twoPages(1, month(0))...)
 	january := w.twoPages(1, month(1)+86_400)
 	m.take(w.twoPages(3, month(1)+20*86_400)...)
@@ -58,7 +58,7 @@ func TestAPairThatSpansAnotherSessionWithItsPagesMakesEarlierBillsIncomplete(t *
 	m.take(append(february, w.twoPages(3, month(4))...)...)
 
 	// Another importer knows nothing of the session in February, and so accepts the pair.
-	other := &importer{t: t, key: key(t), version: 2}
+	other := &importer{t: t, key: key(t)}
 	other.take(january[0], march[1])
 	m.add(other.rows[0])
 	if bill := m.bill(month(1), month(2)); bill.Complete {
@@ -79,7 +79,7 @@ func TestWrongPairsWithAnUnsetClockMakeTheBillIncomplete(t *testing.T) {
 // A session never ends, and its fragment includes the next reading, whose register is back at zero.
 func TestAPeriodicReadingOfASessionWithoutAnEndIsRecordedOnce(t *testing.T) {
 	w := &world{t: t, perSession: true}
-	m := &importer{t: t, key: key(t), version: 2}
+	m := &importer{t: t, key: key(t)}
 	w.twoPages(1, month(0))
 	w.now += day
 	w.session = 0

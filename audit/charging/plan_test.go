@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/sim"
 	"github.com/lacre-metrology/lacre/audit/charging"
 )
@@ -19,44 +20,15 @@ func records(t *testing.T, sessions ...sim.Session) []*charging.Record {
 	return read(t, strings.Join(text, "\n"))
 }
 
-func TestPlan(t *testing.T) {
-	one, two, four := session(1, 1000, 2000), session(2, 2000, 3000), session(4, 3500, 4000)
-	back, again, faulty := session(5, 3000, 3600), session(2, 2000, 2999), session(3, 3000, 3500)
-	faulty.Status = "T"
-	stranger := session(3, 3000, 3500)
-	stranger.Station = "another"
-	had := []charging.Pages{{First: 1, Last: 1, Begin: 1_000_000, End: 2_000_000}}
-	three := charging.Pages{First: 3, Last: 3, Begin: 3_000_000, End: 4_000_000}
-	early := charging.Pages{First: 3, Last: 3, Begin: 2_500_000, End: 4_000_000}
-	for name, c := range map[string]struct {
-		sessions []sim.Session
-		have     []charging.Pages
-		imports  int
-		known    int
-		gaps     string
-		left     string
-	}{
-		"all":                 {[]sim.Session{four, two, one}, nil, 3, 0, "T3", ""},
-		"some are there":      {[]sim.Session{one, two}, had, 1, 1, "", ""},
-		"a register set back": {[]sim.Session{four, back}, nil, 1, 0, "", "page T4 ended at 4 kWh"},
-		"a page twice":        {[]sim.Session{two, again}, nil, 1, 0, "", "already used by another session"},
-		"a gap is filled":     {[]sim.Session{two}, append(had, three), 1, 0, "", ""},
-		"one that does not fit": {[]sim.Session{two}, append(had, early), 0, 0, "T2",
-			"on the ledger began at 2.5 kWh"},
-		"a meter's error":   {[]sim.Session{two, faulty, four}, nil, 3, 0, "", ""},
-		"another's records": {[]sim.Session{one, stranger}, nil, 1, 0, "", "NOT GENUINE"},
-	} {
-		plan, err := charging.NewPlan(records(t, c.sessions...), key(t), c.have)
-		if err != nil {
-			t.Errorf("%s: %v", name, err)
-			continue
-		}
-		left := strings.Join(plan.Left, "\n")
-		if len(plan.Import) != c.imports || plan.Known != c.known || strings.Join(plan.Gaps, ", ") != c.gaps ||
-			!strings.Contains(left, c.left) || c.left == "" && left != "" {
-			t.Errorf("%s: %d to import, %d known, gaps %v, left %q", name, len(plan.Import), plan.Known, plan.Gaps, left)
-		}
+// onlyMeasurement returns what the importer submits for a session.
+func onlyMeasurement(t *testing.T, s sim.Session) charging.Measurement {
+	t.Helper()
+	m := &importer{t: t, key: key(t)}
+	batch := m.take(records(t, s)...)
+	if len(batch.Import) != 1 {
+		t.Fatalf("the plan is %+v, want one measurement", batch)
 	}
+	return batch.Import[0]
 }
 
 // Nothing of a record that names its driver is in the recording but numbers; its records are sealed.
@@ -64,14 +36,8 @@ func TestADriverIsNeverInTheRecording(t *testing.T) {
 	for _, separate := range []bool{false, true} {
 		s := session(31, 1_000_000, 1_012_345)
 		s.Separate, s.Driver = separate, driver
-		plan, err := charging.NewPlan(records(t, s), key(t), nil)
-		if err != nil || len(plan.Import) != 1 {
-			t.Fatalf("%v, %v", plan, err)
-		}
-		text, sealed, err := plan.Import[0].Recording()
-		if err != nil {
-			t.Fatal(err)
-		}
+		m := onlyMeasurement(t, s)
+		text, sealed := m.Text, m.Sealed
 		if strings.Contains(text, driver) || strings.Contains(text, `"SD"`) || strings.Contains(text, sim.Station) {
 			t.Errorf("the recording is %s", text)
 		}
@@ -91,13 +57,12 @@ func TestADriverWithoutEnergy(t *testing.T) {
 		s := session(31, 1_000_000, 1_012_345)
 		s.Driver = driver
 		change(&s)
-		plan, err := charging.NewPlan(records(t, s), key(t), nil)
-		if err != nil || len(plan.Import) != 1 {
-			t.Fatalf("%s: %v, %v", name, plan, err)
+		m := onlyMeasurement(t, s)
+		if m.Result.Code == ocmf2.Valid || m.Result.Values[ocmf2.ValueFirstPage] != 31 {
+			t.Errorf("%s: the result is %v, want a refusal of page 31", name, m.Result)
 		}
-		text, sealed, err := plan.Import[0].Recording()
-		if err != nil || strings.Contains(text, driver) || !strings.Contains(text, `"PG":"T31"`) || !strings.Contains(sealed, driver) {
-			t.Errorf("%s: %q, %q, %v", name, text, sealed, err)
+		if strings.Contains(m.Text, driver) || !strings.Contains(m.Sealed, driver) {
+			t.Errorf("%s: recorded as %q and sealed as %q", name, m.Text, m.Sealed)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package charging
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
@@ -77,7 +78,7 @@ func (p *planner) dropKnownSessions(pages []*page) []*page {
 			if e.Version1 || !e.IsSession() || !pg.belongsTo(e) {
 				return false
 			}
-			canAddTotal := !p.version1 && e.IsValid() && !e.Total().Present() && pg.Total().Present()
+			canAddTotal := e.IsValid() && !e.Total().Present() && pg.Total().Present()
 			return !canAddTotal
 		})
 	})
@@ -130,24 +131,7 @@ func (p *planner) planSession(r *run, session *account.Entry) {
 		p.countKnown(earlier)
 		return
 	}
-	if earlier == nil && p.version1 && p.contradictsVersion1Result(session) {
-		p.leaveOut(r.first().record, "page %s is already used by another session of this station", session.Pages())
-		return
-	}
-
-	m := p.measurementOf(r)
-	if earlier != nil && p.version1 {
-		p.countKnown(earlier) // only its filler is missing
-	} else {
-		p.addImport(m)
-	}
-	if p.version1 && session.IsValid() && len(r.pages) > 2 {
-		filler := m // with the same records and sealed evidence
-		filler.Session = false
-		filler.Text = fillerExtract(session.FirstPage()+1, session.LastPage()-1, session)
-		filler.Result = measure(filler.Text)
-		p.addImport(filler)
-	}
+	p.addImport(p.measurementOf(r))
 }
 
 // isVersion1ResultOf reports whether e is a result of version 1.0.0, right or wrong, for session. That version may
@@ -167,7 +151,8 @@ func sameOutcome(a, b *account.Entry) bool {
 }
 
 // isSufficient reports whether another measurement of session would add nothing to earlier, a result of version 1.0.0
-// with the same outcome. That version reads neither the exported energy nor the inner pages.
+// with the same outcome. That version reads neither the exported energy nor the inner pages. The exported energy is
+// added only after the station has moved to version 2.
 func (p *planner) isSufficient(earlier, session *account.Entry) bool {
 	if !p.version1 && session.ExportEnergy() != 0 {
 		return false
@@ -178,18 +163,6 @@ func (p *planner) isSufficient(earlier, session *account.Entry) bool {
 	}
 	filler := p.findTransaction(earlier.FirstPage()+1, func(e *account.Entry) bool { return e.Fills(earlier) })
 	return filler != nil
-}
-
-// contradictsVersion1Result reports whether version 1.0.0 accepted another session with the pages and the begin reading
-// of session. The caller has found no result with the same energy. A reading of zero identifies no register.
-func (p *planner) contradictsVersion1Result(session *account.Entry) bool {
-	if !session.IsValid() || session.Import().Begin <= 0 {
-		return false
-	}
-	other := p.findTransaction(session.LastPage(), func(e *account.Entry) bool {
-		return isVersion1ResultOf(e, session) && e.IsValid() && e.SameBegin(session)
-	})
-	return other != nil
 }
 
 // staysIncomplete reports whether a run without a begin or an end will never get one, so that it need not wait.
@@ -271,12 +244,6 @@ func totalFalls(a, b account.Point) bool { return b.Total != 0 && b.Total < a.To
 func (p *planner) measurementOf(r *run) Measurement {
 	records := recordsOf(r.pages)
 	entry := r.entry()
-	if p.version1 {
-		if p.mayPassForReading(r.first()) {
-			entry.Values[ocmf2.ValueRegisterBegin] = 0
-		}
-		return version1Measurement(records, &entry)
-	}
 	m := Measurement{
 		Records: records,
 		Why:     driverIn(records),
@@ -299,6 +266,15 @@ func (p *planner) measurementOf(r *run) Measurement {
 	m.Text = signed
 	m.Result.Values[ocmf2.ValueSignatures] = int64(len(records))
 	return m
+}
+
+// joinRecords returns the texts of records, one to a line.
+func joinRecords(records []*Record, text func(*Record) string) string {
+	var b strings.Builder
+	for _, r := range records {
+		b.WriteString(text(r) + "\n")
+	}
+	return b.String()
 }
 
 func (p *planner) addImport(m Measurement) {

@@ -234,10 +234,9 @@ func newWorld(t *testing.T, rng *rand.Rand) *world {
 func (w *world) check(rng *rand.Rand, faulty bool) {
 	t := w.t
 	t.Helper()
-	m := &importer{t: t, key: key(t), version: 2}
-	moveAt := -1 // the number of batches after which a station moves from version 1.0.0
+	m := &importer{t: t, key: key(t)}
 	if !w.restartsOften && !w.exports && (!w.running || !w.perSession) && rng.IntN(2) == 0 {
-		m.version, moveAt = 1, 1+rng.IntN(12)
+		rng.IntN(12) // the seeds of past faults give their stations only after these draws
 	}
 	arriving := w.live(rng, faulty)
 	queue := slices.Clone(arriving)
@@ -246,18 +245,11 @@ func (w *world) check(rng *rand.Rand, faulty bool) {
 		rng.Shuffle(len(queue), func(i, j int) { queue[i], queue[j] = queue[j], queue[i] })
 	}
 	var seen []*charging.Record // each batch repeats one of them
-	for batches := 0; len(queue) > 0; batches++ {
-		if batches == moveAt {
-			m.version = 2
-		}
+	for len(queue) > 0 {
 		n := min(len(queue), 1+rng.IntN(8))
 		seen = append(seen, queue[:n]...)
 		for _, left := range m.take(append(queue[:n:n], seen[rng.IntN(len(seen))])...).Left {
-			// Version 1.0.0 does not replace a wrong pair; see docs/charging-records.md.
-			keepsWrongPair := m.version == 1 && w.restarted && shuffled && strings.Contains(left.Cause, "already used")
-			if !keepsWrongPair {
-				t.Errorf("left out: %v", left)
-			}
+			t.Errorf("left out: %v", left)
 		}
 		queue = queue[n:]
 	}

@@ -25,7 +25,6 @@ import (
 	"math/big"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/internal/ocmf2/curve"
 )
 
@@ -114,12 +113,4 @@ func (r *Record) signedBy(key *curve.Key) bool {
 		}
 	}
 	return false
-}
-
-// text returns the record in the module's input format, or "" if its signature is not a P-256 signature.
-func (r *Record) text() string {
-	if r.r.BitLen() > 256 || r.s.BitLen() > 256 {
-		return ""
-	}
-	return ocmf.Signed(r.Payload, r.r, r.s)
 }

@@ -15,7 +15,7 @@ import (
 func sessionWithAClockBehind(t *testing.T, readings int, alter func(*world)) (*importer, []*charging.Record) {
 	t.Helper()
 	w := &world{t: t, perSession: true, exports: true}
-	m := &importer{t: t, key: key(t), version: 2}
+	m := &importer{t: t, key: key(t)}
 	m.take(w.twoPages(1, month(0))...)
 	m.take(w.twoPages(3, month(1)+9*day)...)
 

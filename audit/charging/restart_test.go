@@ -1,7 +1,6 @@
 package charging_test
 
 import (
-	"strings"
 	"testing"
 )
 
@@ -27,7 +26,7 @@ func TestASessionWithAnUnsetClockAndNoEndMayPrecedeTheNextReadingByDays(t *testi
 	w.sign(w.reading("", "G"))
 	w.twoRecordSession(12, 27)
 
-	m := importer{t: t, key: key(t), version: 2}
+	m := importer{t: t, key: key(t)}
 	m.take(w.records...)
 	if b := m.bill(month(3)+2*day, month(3)+4*day); b.Complete {
 		t.Errorf("the session without an end was in this period:\n%s", b)
@@ -45,31 +44,11 @@ func TestASessionThatIsRefusedAcrossAResetLeavesTheTimeOfItsBeginIncomplete(t *t
 	w.twoRecordSession(8, 27)
 	w.twoRecordSession(12, 81)
 
-	m := importer{t: t, key: key(t), version: 2}
+	m := importer{t: t, key: key(t)}
 	m.take(w.records[:3]...)
 	m.take(w.records[5:]...)
 	if b := m.bill(month(3)+2*day, month(3)+4*day); b.Complete {
 		t.Errorf("the session of day 3 was in this period:\n%s", b)
-	}
-}
-
-// With version 1.0.0, a second result for the same begin would replace the first.
-func TestVersion1RefusesAnotherEndForAnImportedBegin(t *testing.T) {
-	w := world{t: t, running: true, page: 1, total: 100}
-	w.twoRecordSession(0, 1)
-	w.page = 1
-	w.twoRecordSession(3, 9)
-
-	m := importer{t: t, key: key(t), version: 1}
-	m.take(w.records[:2]...)
-	batch := m.take(w.records[0], w.records[3])
-	if len(batch.Import) > 0 || len(batch.Left) != 1 || !strings.Contains(batch.Left[0].Cause, "already used") {
-		t.Fatalf("the plan is %+v, want only a refusal", batch)
-	}
-
-	m.take(w.records...)
-	if b := m.bill(0, 0); !b.Complete || b.Registers[0].Amount != 10_000 {
-		t.Errorf("after an import of all records, want a complete bill of 10 Wh:\n%s", b)
 	}
 }
 
@@ -87,7 +66,7 @@ func TestAReadingFromBeforeARestartDoesNotEndTheWaitForASession(t *testing.T) {
 	w.charge(5)
 	w.sign(w.reading("E", "G"))
 
-	m := importer{t: t, key: key(t), version: 2}
+	m := importer{t: t, key: key(t)}
 	m.take(w.records[:3]...)
 	if batch := m.take(w.records[3:5]...); len(batch.Import) > 0 || len(batch.Waiting) != 2 {
 		t.Errorf("the plan is %+v, want both records to wait", batch)
@@ -107,7 +86,7 @@ func TestAReadingFromBeforeARestartDoesNotContinueTheNextSession(t *testing.T) {
 	w.unset = false
 	w.twoRecordSession(8, 27)
 
-	m := importer{t: t, key: key(t), version: 2}
+	m := importer{t: t, key: key(t)}
 	m.take(w.records...)
 	if b := m.bill(0, 0); b.Registers[0].Amount != 36_000 {
 		t.Errorf("want the 36 Wh of the two whole sessions:\n%s", b)

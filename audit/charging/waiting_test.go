@@ -15,10 +15,7 @@ import (
 func TestNoPageWaitsWhileItsBillIsComplete(t *testing.T) {
 	forEachStation(t, func(t *testing.T, rng *rand.Rand, i uint64) {
 		w := &world{t: t, perSession: true, resetsTotal: i%3 == 1, driver: rng.IntN(2) == 0, page: 1 + rng.Int64N(8)}
-		m := &importer{t: t, key: key(t), version: 2}
-		if i%3 == 2 {
-			m.version = 1
-		}
+		m := &importer{t: t, key: key(t)}
 		arriving := w.drawSession(rng, month(0))
 		innerPage := w.page
 		for _, at := range []int64{month(0) + 9*day, month(1) + 2*day} {
@@ -101,7 +98,7 @@ func (w *world) drawSession(rng *rand.Rand, at int64) []*charging.Record {
 func TestAWaitingPageIsRecordedOnceALaterSessionHidesIt(t *testing.T) {
 	for _, page := range []int64{1, 5, 7, 20} {
 		w := &world{t: t, perSession: true}
-		m := &importer{t: t, key: key(t), version: 2}
+		m := &importer{t: t, key: key(t)}
 		m.take(w.twoPages(5, month(0))...)
 		hidden := w.twoPages(page, month(1)+day)
 		m.take(hidden[0])
@@ -122,7 +119,7 @@ func TestAWaitingPageIsRecordedOnceALaterSessionHidesIt(t *testing.T) {
 
 func TestAPageWaitsUnrecordedIfTheLedgerShowsItsGap(t *testing.T) {
 	w := &world{t: t, perSession: true}
-	m := &importer{t: t, key: key(t), version: 2}
+	m := &importer{t: t, key: key(t)}
 	m.take(w.twoPages(1, month(0))...)
 	m.take(w.twoPages(5, month(2)+day)...)
 	m.take(w.twoPages(7, month(1))...) // its clock has jumped back
@@ -135,7 +132,7 @@ func TestAPageWaitsUnrecordedIfTheLedgerShowsItsGap(t *testing.T) {
 // recorded while they wait.
 func TestRecordedPagesKeepWaitingForTheirBegin(t *testing.T) {
 	w := &world{t: t, perSession: true, page: 1, now: month(1)}
-	m := &importer{t: t, key: key(t), version: 2}
+	m := &importer{t: t, key: key(t)}
 	session := w.threePages("G")
 	m.take(w.twoPages(4, month(0))...)
 	m.take(w.twoPages(6, month(2))...)
@@ -157,7 +154,7 @@ func TestASessionTakesNoPageThatIsLaterThanItsEnd(t *testing.T) {
 	w.session = 0
 	february := w.threePages("G")
 
-	m := &importer{t: t, key: key(t), version: 2}
+	m := &importer{t: t, key: key(t)}
 	m.take(january[0], february[1], january[2])
 	m.take(january[1], february[0], february[2])
 	var sessions [][]*charging.Record
@@ -172,41 +169,19 @@ func TestASessionTakesNoPageThatIsLaterThanItsEnd(t *testing.T) {
 	}
 }
 
-// The begin of a session in January is recorded alone, and has the number of an inner page in February.
-func TestAPageThatVersion1RecordedAloneDoesNotEndTheWaitForALaterSession(t *testing.T) {
-	w := &world{t: t, perSession: true}
-	m := &importer{t: t, key: key(t), version: 1}
-	m.take(w.twoPages(1, month(0))...)
-	m.take(w.twoPages(6, month(1)+day)[0])
-	m.take(w.twoPages(3, month(1)+20*day)...)
-	w.now = month(2) + day
-	w.session = 0
-	for _, r := range w.threePages("G") {
-		m.take(r)
-	}
-	if b := m.bill(month(1), month(2)); b.Complete {
-		t.Errorf("the bill is complete:\n%s", b)
-	}
-	if b := m.bill(month(2), 0); b.Registers[0].Amount != 1_000_000 {
-		t.Errorf("want the session of February:\n%s", b)
-	}
-}
-
 // A begin without a usable time is paired with the end of another session, whose own begin is recorded as a fragment.
 func TestAWrongPairDoesNotSupersedeTheBeginThatItDisplaced(t *testing.T) {
-	for version := 1; version <= 2; version++ {
-		w := &world{t: t, perSession: true, resetsTotal: true}
-		m := &importer{t: t, key: key(t), version: version}
-		m.take(w.twoPages(1, month(0))...)
-		m.take(w.twoPages(5, month(2))...)
-		dated := w.twoPages(3, month(1))
-		w.unset = true
-		undated := w.twoPages(3, month(1)+day)
-		m.take(dated[0], w.innerPage(4))
-		m.take(undated[0], dated[1])
-		if b := m.bill(0, 0); b.Complete {
-			t.Errorf("version %d: the bill is complete:\n%s", version, b)
-		}
+	w := &world{t: t, perSession: true, resetsTotal: true}
+	m := &importer{t: t, key: key(t)}
+	m.take(w.twoPages(1, month(0))...)
+	m.take(w.twoPages(5, month(2))...)
+	dated := w.twoPages(3, month(1))
+	w.unset = true
+	undated := w.twoPages(3, month(1)+day)
+	m.take(dated[0], w.innerPage(4))
+	m.take(undated[0], dated[1])
+	if b := m.bill(0, 0); b.Complete {
+		t.Errorf("the bill is complete:\n%s", b)
 	}
 }
 

@@ -22,6 +22,7 @@
 //	kills N GLOB lacre ARGS... run a command N times, and kill it each time at a random point:
 //	                           early, or when more files match GLOB
 //	decoded BUNDLE|DIR         print the raw vectors of a bundle or a stopped replica, uncompressed
+//	extract RECORD CSV         write a charging record as a recording for the module ocmf 1.0.0
 //	keysigner FILE [wrong]     a program for `--signer`, with that key; exec'd by lacre
 //	swtpm NAME ROOT CHAIN      run a software TPM at the socket $NAME, and write its maker's certificates
 //	public NAME FILE           set $NAME to the first 64 hexadecimal digits in FILE
@@ -150,7 +151,7 @@ func runScripts(t *testing.T, paths []string) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits, "awaits": awaits, "dropper": dropper, "wrongclock": wrongclock, "start": start, "halt": halt,
 			"flip": flip, "public": public, "replace": replace, "moment": moment, "kills": kills(t), "steady": steady,
-			"decoded": decoded, "capture": capture, "swtpm": swtpm, "damage": damage,
+			"decoded": decoded, "capture": capture, "swtpm": swtpm, "damage": damage, "extract": extract,
 		},
 	})
 }

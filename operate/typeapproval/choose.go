@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/state"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -61,8 +63,23 @@ func ModulesOn(ledger *follower.Snapshot, at time.Time) (list []Module, err erro
 }
 
 // Choose returns the module for a meter, resolving text as the function Named does. If text is empty, it returns the
-// default built-in module or, if that is no longer usable, the only other usable one.
+// default built-in module or, if that is no longer usable, the only other usable one. It returns ocmf 1.0.0 only if
+// text gives its version, digest or file, because no records can be imported for a station that uses it.
 func Choose(modules []Module, text string) (Module, error) {
+	chosen, err := resolve(modules, text)
+	if err != nil {
+		return chosen, err
+	}
+	byDefault := text == "" || strings.EqualFold(text, chosen.Name)
+	if byDefault && chosen.Digest == digest.Plain(ocmf.Module()) {
+		return Module{}, remedy.With(errOnlyFirstOCMF, "approve and install ocmf 2.0.0; see docs/charging-records.md")
+	}
+	return chosen, nil
+}
+
+var errOnlyFirstOCMF = errors.New("the network has only version 1.0.0 of the module ocmf, which misreads sessions")
+
+func resolve(modules []Module, text string) (Module, error) {
 	if text == "" {
 		return usual(modules)
 	}

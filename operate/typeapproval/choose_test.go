@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lacre-metrology/lacre/algorithms/ocmf"
 	"github.com/lacre-metrology/lacre/algorithms/speed"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -21,6 +22,8 @@ func TestModulesAreChosenAsPeopleNameThem(t *testing.T) {
 	next := typeapproval.Module{Digest: digest.Plain([]byte("next")), Name: "speed", Version: "2.0.1", Standing: state.InForce}
 	scale := typeapproval.Module{Digest: digest.Plain([]byte("scale")), Name: "scale", Version: "1", Standing: state.InForce}
 	coming := typeapproval.Module{Digest: digest.Plain(speed.Module300()), Name: "speed", Standing: state.NotYetValid}
+	firstOCMF := typeapproval.Module{Digest: digest.Plain(ocmf.Module()), Name: "ocmf", Version: "1.0.0",
+		Standing: state.InForce}
 	gone := own
 	gone.Standing = state.Withdrawn
 	for _, c := range []struct {
@@ -30,6 +33,9 @@ func TestModulesAreChosenAsPeopleNameThem(t *testing.T) {
 		otherwise string // what the refusal says
 	}{
 		{nil, "", coming.Digest, ""},
+		{[]typeapproval.Module{firstOCMF}, "", digest.Zero, "misreads sessions"},
+		{[]typeapproval.Module{own, firstOCMF}, "OCMF", digest.Zero, "misreads sessions"},
+		{[]typeapproval.Module{firstOCMF}, "ocmf 1.0.0", firstOCMF.Digest, ""},
 		{[]typeapproval.Module{own, coming}, "", own.Digest, ""},
 		{[]typeapproval.Module{scale, own, next}, "", own.Digest, ""},
 		{[]typeapproval.Module{gone, next}, "", next.Digest, ""},

@@ -52,18 +52,17 @@ type charger struct {
 	begins          []time.Time // of the sessions, as they happened and as wrong clocks showed them
 	signedBegins    []string    // the times that the sessions' first readings show
 	records         []*charging.Record
-	plannedBegins   []*charging.Record // the first records of the sessions that the importer has planned
-	restarts        []int              // indices of the records that follow a restart of the page counter
-	resetBefore     []int              // indices of the sessions that follow a reset of the registers
-	resets          []int              // indices of the records that follow a reset of the registers
-	strays          []int              // indices of the records that follow energy between sessions
-	totals          []signedTotal      // of all readings
-	firstWithNewKey int                // index of the first record that is signed with replacementKey, or 0
-	undated         []int              // indices of the sessions with a wrong clock
-	claimedEnds     map[int]int64      // by session, the end that a jumping clock shows
-	broken          []int              // indices of the sessions that have a fault or lack a record
-	pauses          []int              // indices of the sessions that are followed by a disputed pause
-	sessionOf       []int              // for each record, the index of the latest session that had begun
+	restarts        []int         // indices of the records that follow a restart of the page counter
+	resetBefore     []int         // indices of the sessions that follow a reset of the registers
+	resets          []int         // indices of the records that follow a reset of the registers
+	strays          []int         // indices of the records that follow energy between sessions
+	totals          []signedTotal // of all readings
+	firstWithNewKey int           // index of the first record that is signed with replacementKey, or 0
+	undated         []int         // indices of the sessions with a wrong clock
+	claimedEnds     map[int]int64 // by session, the end that a jumping clock shows
+	broken          []int         // indices of the sessions that have a fault or lack a record
+	pauses          []int         // indices of the sessions that are followed by a disputed pause
+	sessionOf       []int         // for each record, the index of the latest session that had begun
 }
 
 // fault is like quirk, for something that damages the latest session.
@@ -180,13 +179,11 @@ func simulateStation(h *history, first time.Time, resets bool) *charger {
 	}
 	c.orderly = h.oneIn(3)
 	faulty := h.oneIn(2)
-	c.reckless = faulty && h.oneIn(3)
-	// Version 1.0.0 reports too little to resolve faults, restarts, readings between sessions, or disorder.
-	plain := c.version1 && !c.reckless
+	// Version 1.0.0 reports too little to resolve faults, restarts, readings between sessions, or disorder. Package
+	// charging bills stored stations that have those.
+	plain := c.version1
+	c.reckless = faulty && h.oneIn(3) && !plain
 	c.orderly = c.orderly || plain
-	if c.version1 && c.reckless {
-		c.entangle()
-	}
 	faulty = faulty && !plain
 	shared := (running && !plain || c.reckless) && h.quirk("another meter shares the page counter", 6)
 	restarts := c.reckless || c.orderly && !shared && !plain && (running || h.oneIn(2))
@@ -399,11 +396,13 @@ func (c *charger) importQueue(ledger *charging.Ledger, signer *ecdsa.PrivateKey,
 		if batch, done = append(batch, queue[done:done+n]...), done+n; c.quirk("a record arrives again", 4) {
 			batch = append(batch, queue[c.intN(done)])
 		}
-		plan, err := ledger.Plan(c.parameters(key), batch)
+		plan, err := ledger.Plan(key.Point().Parameters(), batch)
 		if err != nil {
 			c.Fatal(err)
 		}
-		c.checkPlan(plan)
+		if len(plan.Left) > 0 {
+			c.Fatalf("the importer leaves out %v\n%s", plan.Left, strings.Join(c.log, "\n"))
+		}
 		for _, m := range plan.Import {
 			spansReset := c.joinsAcross(c.resets, m)
 			if spansReset && c.quirk("records from both sides of a reset are joined, and left out", 1) {
@@ -414,37 +413,18 @@ func (c *charger) importQueue(ledger *charging.Ledger, signer *ecdsa.PrivateKey,
 				continue
 			}
 			result := m.Result
-			if m.Sealed != "" && !c.version1 { // other tests compare the other planned results with the module's
+			if m.Sealed != "" { // other tests compare the other planned results with the module's
 				result = c.measure(key, m.Text)
 			}
 			ledger.Add(result)
-			if c.exportFirst && slices.Contains(plan.Waiting, m.Records[0]) {
-				continue // the old importers that let the module read that register recorded no waiting page
-			}
-			if c.exportFirst && m.Session {
-				result = c.measureAsVersion1(key, m.Records)
-			}
 			c.logf("measured %s to %s: code %d", m.Records[0].Place, m.Records[len(m.Records)-1].Place, result.Code)
-			c.submit(result)
+			if c.version1 {
+				c.submitAsVersion1(key, &m)
+			} else {
+				c.submit(result)
+			}
 		}
 		batch = plan.Waiting
-	}
-}
-
-// checkPlan checks that the importer leaves out no record. The exception is a begin that already has a session, and
-// that a restart pairs with another end: with version 1.0.0, the second result would replace the first.
-func (c *charger) checkPlan(plan *charging.Batch) {
-	for _, m := range plan.Import {
-		if m.Session {
-			c.plannedBegins = append(c.plannedBegins, m.Records[0])
-		}
-	}
-	for _, left := range plan.Left {
-		mayHaveTwoEnds := c.version1 && len(c.restarts) > 0 && slices.Contains(c.plannedBegins, left.Record)
-		if !mayHaveTwoEnds || !strings.Contains(left.Cause, "already used by another session") {
-			c.Fatalf("the importer leaves out %v\n%s", left, strings.Join(c.log, "\n"))
-		}
-		c.logf("left out %v", left)
 	}
 }
 

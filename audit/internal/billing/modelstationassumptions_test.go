@@ -13,6 +13,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
+	"github.com/lacre-metrology/lacre/algorithms/ocmf/ocmf2"
 	"github.com/lacre-metrology/lacre/audit/charging"
 )
 
@@ -142,6 +143,39 @@ func (c *charger) chooseModule() {
 	}
 }
 
+// submitAsVersion1 records m as a station on version 1.0.0 has it: a session with the first values of version 2, and a
+// filler for the pages that version 1.0.0 does not read.
+func (c *charger) submitAsVersion1(key *charging.Key, m *charging.Measurement) {
+	values := m.Result.Values
+	first, last := values[ocmf2.ValueFirstPage], values[ocmf2.ValueLastPage]
+	if values[ocmf2.ValueFiscal] != 0 {
+		return
+	}
+	if !m.Session {
+		c.submit(version1Filler(values, first, last))
+		return
+	}
+
+	if c.exportFirst {
+		c.submit(c.measureAsVersion1(key, m.Records))
+	} else {
+		c.submit(abi.Output{Code: m.Result.Code, Values: values[:ocmf.ValueCount]})
+	}
+	if m.Result.Code == ocmf2.Valid && last-first > 1 {
+		c.submit(version1Filler(values, first+1, last-1))
+	}
+}
+
+// version1Filler returns the refusal that accounts for pages, and repeats the begin reading in values.
+func version1Filler(values []int64, firstPage, lastPage int64) abi.Output {
+	filler := make([]int64, ocmf.ValueCount)
+	filler[ocmf.ValueFirstPage] = firstPage
+	filler[ocmf.ValueLastPage] = lastPage
+	filler[ocmf.ValueBegunAt] = values[ocmf2.ValueBegunAt]
+	filler[ocmf.ValueRegisterBegin] = values[ocmf2.ValueRegisterBegin]
+	return abi.Output{Code: ocmf.Incomplete, Values: filler}
+}
+
 // measureAsVersion1 returns what version 1.0.0 certified for a session, whose first and last record the importer of
 // that version submitted unchecked.
 func (c *charger) measureAsVersion1(key *charging.Key, records []*charging.Record) abi.Output {
@@ -154,16 +188,7 @@ func (c *charger) measureAsVersion1(key *charging.Key, records []*charging.Recor
 		c.Fatal(err)
 	}
 	return run(ocmf.Measure, abi.Input{SampleRateMillihertz: ocmf.SampleRateMillihertz, Samples: samples,
-		Parameters: c.parameters(key)})
-}
-
-// parameters returns the station's registered parameters. Those of version 1.0.0 lack the curve.
-func (c *charger) parameters(key *charging.Key) []int64 {
-	all := key.Point().Parameters()
-	if c.version1 {
-		return all[:ocmf.ParameterCount]
-	}
-	return all
+		Parameters: key.Parameters()})
 }
 
 // hasFalseSession reports whether the ledger may have a session that lacks its import, or that joins several. The

@@ -63,6 +63,9 @@ Such records are left out unless you give --evidence-key: the full record is
 then encrypted for that authority and stored by the gateway. In that case only
 the importer has checked the station's signature, and the receipt states this.
 
+A station that uses the module ocmf 1.0.0 takes no new records. Move it to
+2.0.0 first, as docs/charging-records.md describes.
+
 Exit code: 0 no record was left out; 3 some were left out, or the import failed.
 With --strict, also 1 if an imported session has no energy value, and 2 if pages
 are missing or records are still waiting.`,

@@ -235,7 +235,7 @@ func (it *item) repeatsEndOf(session *item) bool {
 		return false
 	}
 	// Version 1.0.0 refuses a reading between sessions as INCOMPLETE too. It still shows the last session's energy.
-	// The importer records a lone page of a session with a register of zero, so that it differs from such a reading.
+	// A lone page of a session was recorded with a register of zero, so that it differs from such a reading.
 	betweenSessions := it.isFiller() && it.FirstPage() == it.LastPage() && register.End > 0 && session.perSession
 	return betweenSessions || it.EndedAt() == session.EndedAt()
 }
@@ -320,7 +320,8 @@ func (c *checker) reportUnbillable(it, next *item) {
 func (c *checker) checkBilledSession(it *item) {
 	if it.hasUnreadPages() {
 		c.report(findingAbout(Fault, it,
-			"module 1.0.0 did not read %s, so %s may be two sessions or a void one: import the records again",
+			"module 1.0.0 did not read %s, so %s may be two sessions or a void one: move the station to "+
+				"ocmf 2.0.0, and import the records again",
 			formatPages('T', it.FirstPage()+1, it.LastPage()-1), it.Pages()))
 	}
 	for _, original := range slices.Backward(c.unbillable[it.beginReading()]) {

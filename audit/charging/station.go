@@ -2,19 +2,10 @@ package charging
 
 import (
 	"encoding/json"
-	"fmt"
 	"strings"
 
-	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/ocmf"
-	"github.com/lacre-metrology/lacre/audit/internal/station/account"
 )
-
-// Session is one charging session of a station.
-type Session struct {
-	Records []*Record  // every page from the begin to the end
-	Result  abi.Output // result of module version 1.0.0 for the text that Recording returns
-}
 
 // Station identifies the signer, according to the record.
 type Station struct {
@@ -61,24 +52,6 @@ func (r *Record) Station() Station {
 	}
 }
 
-// Sessions groups the records of one station by their pages, without checking signatures. It returns the sessions that
-// have every page from begin to end, and all other records.
-func Sessions(records []*Record) (list []*Session, alone []*Record) {
-	pages, alone := pagesOf(records)
-	for _, r := range groupPages(pages, new(account.SessionStarts)).runs {
-		if !r.isWhole() {
-			alone = append(alone, recordsOf(r.pages)...)
-			continue
-		}
-		s := &Session{Records: recordsOf(r.pages)}
-		correct := r.entry()
-		s.Result = version1Measurement(s.Records, &correct).Result
-		s.Result.Values[ocmf.ValueSignatures] = 0
-		list = append(list, s)
-	}
-	return list, alone
-}
-
 // Clock describes the reliability of a reading's time, based on the clock state in the record.
 func Clock(at string) string {
 	_, state, _ := strings.Cut(at, " ")
@@ -93,13 +66,4 @@ func Clock(at string) string {
 		return "the station's clock was not synchronised"
 	}
 	return "the record does not state whether its clock was reliable"
-}
-
-// Pages returns the pagination of the session's records, as in T31 or T31 to T32.
-func (s *Session) Pages() string {
-	first, last := s.Result.Values[ocmf.ValueFirstPage], s.Result.Values[ocmf.ValueLastPage]
-	if first == last {
-		return fmt.Sprintf("T%d", first)
-	}
-	return fmt.Sprintf("T%d to T%d", first, last)
 }
