@@ -52,8 +52,8 @@ func usedOutbox(t *testing.T) (c Config, n *notary, tickets []Ticket) {
 	return c, n, tickets
 }
 
-// asReleased deletes what a released build deletes when it opens an outbox, which includes the link's second copy.
-func asReleased(t *testing.T, dir string) {
+// removeSecondCopy deletes the link's second copy, which an outbox from before release 0.7.0 lacks.
+func removeSecondCopy(t *testing.T, dir string) {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(dir, "queue", "*.tmp"))
 	must(t, err)
@@ -127,7 +127,7 @@ func survive(t *testing.T, index int, harm func(string, []byte) error) {
 
 func TestLostLinkStopsSigningUntilTheRemedy(t *testing.T) {
 	c, n, tickets := usedOutbox(t)
-	asReleased(t, c.Dir)
+	removeSecondCopy(t, c.Dir)
 	newest := fmt.Sprintf("queue/%020d.sample", 5)
 	must(t, os.WriteFile(filepath.Join(c.Dir, newest), nil, 0o600))
 	raised := newAlarms()
@@ -161,13 +161,13 @@ func TestLostLinkStopsSigningUntilTheRemedy(t *testing.T) {
 	}
 }
 
-// A released build has moved the chain on, and the owner has archived the receipts. Only the ledger knows the link.
+// The link has no second copy, and the owner has archived the receipts. Only the ledger knows the link.
 func TestLostLinkIsFoundOnTheLedger(t *testing.T) {
 	c, _, tickets := usedOutbox(t)
 	m := openMeter(t, c)
 	must(t, m.Flush(t.Context()))
 	must(t, m.Close())
-	asReleased(t, c.Dir)
+	removeSecondCopy(t, c.Dir)
 	must(t, os.RemoveAll(filepath.Join(c.Dir, "receipts")))
 	must(t, os.WriteFile(filepath.Join(c.Dir, "head"), nil, 0o600))
 

@@ -35,10 +35,10 @@ func (f *fixture) delays(counter uint64) (delays []time.Duration) {
 
 func TestDelaysGrowToACapWithoutAUsefulHint(t *testing.T) {
 	for name, gateway := range map[string]func(*fixture){
-		"no hint":          func(f *fixture) { f.answer = hinting(0) },
-		"an older gateway": func(f *fixture) { f.answer = hinting(100 * time.Millisecond) },
-		"pending":          func(f *fixture) { f.answer = pending },
-		"a refused call":   func(f *fixture) { f.failure = rpcerror.ToStatus(reason.New(reason.NotReady, "busy")) },
+		"no hint":        func(f *fixture) { f.answer = hinting(0) },
+		"a short hint":   func(f *fixture) { f.answer = hinting(100 * time.Millisecond) },
+		"pending":        func(f *fixture) { f.answer = pending },
+		"a refused call": func(f *fixture) { f.failure = rpcerror.ToStatus(reason.New(reason.NotReady, "busy")) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			withRelay(t, func(t *testing.T, f *fixture) {

@@ -24,10 +24,7 @@ import (
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
-var (
-	floodWindow  = flag.Duration("flood", 0, "run TestFlood with windows of this length")
-	floodAuditor = flag.String("flood-auditor", "lacre", "the program that audits during TestFlood, such as a release")
-)
+var floodWindow = flag.Duration("flood", 0, "run TestFlood with windows of this length")
 
 // floodCallers is the number of anonymous connections in a flood. Each makes one call after another.
 const floodCallers = 4
@@ -77,7 +74,7 @@ func TestFlood(t *testing.T) {
 			if err := suspendNewMeter(ctx, r, "beside-"+f.name); err != nil {
 				t.Errorf("%s: suspension: %v", f.name, err)
 			}
-			audit := exec.CommandContext(ctx, *floodAuditor, "audit", "--network", r.Dir)
+			audit := exec.CommandContext(ctx, "lacre", "audit", "--network", r.Dir)
 			if output, err := audit.CombinedOutput(); err != nil {
 				t.Errorf("%s: audit: %v\n%s", f.name, err, output)
 			}

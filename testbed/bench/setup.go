@@ -15,7 +15,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/node/pace"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/config"
@@ -30,14 +29,11 @@ const submitting = 48
 // configure sets the block interval and the storage options in a network that has not started. It also makes each
 // gateway prefer a different replica, as the gateways of different organisations would.
 func configure(network *devnet.Network, o Options) error {
-	interval := o.BlockInterval
-	if interval == pace.Default {
-		interval = 0 // omits the key, because programs of earlier releases refuse it
-	}
 	var failures []error
 	for _, node := range network.ByRole(recordv1.Role_ROLE_REPLICA) {
 		failures = append(failures, editConfig(network, node.ID, func(c *replica.Config) {
-			c.BlockInterval, c.SegmentBytes = interval, o.segmentBytes
+			c.BlockInterval = o.BlockInterval
+			c.SegmentBytes = o.segmentBytes
 			if o.cold {
 				c.Cold.Store = coldDir(network, node.ID)
 				c.Cold.After = time.Nanosecond
@@ -49,7 +45,7 @@ func configure(network *devnet.Network, o Options) error {
 		failures = append(failures, editConfig(network, node.ID, func(c *ingest.Config) {
 			first := i % len(c.Ledger.Replicas)
 			c.Ledger.Replicas = slices.Concat(c.Ledger.Replicas[first:], c.Ledger.Replicas[:first])
-			c.BlockInterval = interval
+			c.BlockInterval = o.BlockInterval
 		}))
 	}
 	return errors.Join(failures...)

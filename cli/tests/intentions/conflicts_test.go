@@ -79,7 +79,6 @@ var pairs = map[string]func(e *examiner) (a, b *intention){
 	},
 	"a second doubt about a period and a repair": func(e *examiner) (a, b *intention) {
 		e.doubt(2, true)
-		e.older = true
 		return e.doubting(doubt{2, now(), 0}), e.changing(byCommand, fields{"table": "br"})
 	},
 	"a second doubt about a period and a copy": func(e *examiner) (a, b *intention) {

@@ -182,7 +182,7 @@ func (e *examiner) watch(draftOn func(*drafting.Desk) (*drafting.Draft, error)) 
 // the doubts then. It lets a change of values end those that were recorded when the change was drafted.
 func (e *examiner) changeWithoutChecks(named fields, meanwhile func()) {
 	m := e.plainChange(named)
-	if e.older || m == nil {
+	if m == nil {
 		return
 	}
 	e.log("another program drafts the change %v", named)

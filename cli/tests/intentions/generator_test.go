@@ -312,9 +312,7 @@ func (g *generator) overtakenSuspension() {
 // live carries out one history. world chooses the record version and the approval service.
 func live(tb testing.TB, world uint64, steps []uint64, seen map[string]int) {
 	g := &generator{examiner: newExaminer(tb, state.RecordVersion-uint32(world%2))}
-	g.older = world/2%3 == 2
 	g.seen = seen
-	seen[fmt.Sprint("older service ", g.older)]++
 	for _, step := range steps {
 		g.step(rand.New(rand.NewPCG(world, step)))
 		if g.ended {
@@ -347,7 +345,7 @@ var situations = []string{
 	"redraft of a correction, refused false", "redraft of a correction, refused true",
 	"a correction restores doubted values", "correction, neighbours left true",
 	"cancellation, refused false", "cancellation, refused true",
-	"doubt, continued false", "doubt, continued true", "reseal", "older service false", "older service true",
+	"doubt, continued false", "doubt, continued true", "reseal",
 	"change in doubt, copy true, carried true", "change in doubt, copy false, carried true",
 	"change in doubt, copy false, carried false", "the other body signs a carried doubt",
 	"the other body lifts a carried doubt", "a copy keeps its doubts",

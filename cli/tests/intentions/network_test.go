@@ -45,8 +45,6 @@ type network struct {
 	budget int
 	// accepted is called with each statement that the approval service records.
 	accepted func(*envelope.Envelope)
-	// older is set for an approval service of a release that does not refuse parameters which lose a doubt.
-	older bool
 	// worker is the one of two colleagues whose turn it is, or nil.
 	worker *colleague
 	// fault, if not nil, returns the error of the replicas. stale, if not nil, is the newest state that they have.
@@ -198,9 +196,6 @@ func (a approver) SubmitStatement(ctx context.Context, r *approvalv1.SubmitState
 
 // guard returns what the approval service refuses of the statements of one call.
 func (a approver) guard(ctx context.Context, pending []*envelope.Envelope) map[digest.Digest]*reason.Error {
-	if a.older {
-		return nil
-	}
 	certified := a.follow()
 	read := func(_ context.Context, subjects []string) ([]receipt.Stated, error) {
 		c := history.NewChronicle(history.NoRecord, subjects...)

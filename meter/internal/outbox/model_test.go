@@ -17,8 +17,7 @@ import (
 
 var seeds = flag.Int("seeds", 1, "number of fresh seeds for TestModel")
 
-// life is a meter's life on a disk that fails, fills up and decays, under this build and a released one. Its rules
-// are what the owner of a meter needs:
+// life is a meter's life on a disk that fails, fills up and decays. Its rules are what the owner of a meter needs:
 //
 //   - The outbox always opens.
 //   - The chain continues from the newest sample that was acknowledged or sent, or not at all.
@@ -372,54 +371,30 @@ func (l *life) kindOf(name string) string {
 	return path.Dir(name) + path.Ext(name)
 }
 
-// released is the directory as a released build uses it. That build knows neither the second copy nor the reserve.
-type released struct{ *memory }
-
-func (r released) Write(name string, parts ...[]byte) error {
-	if strings.Contains(name, linkPrefix) {
-		return nil
-	}
-	return r.memory.Write(name, parts...)
-}
-
-func (r released) Rename(from, to string) error {
-	if strings.Contains(from, linkPrefix) {
-		return nil
-	}
-	return r.memory.Rename(from, to)
-}
-
-func (r released) List(dir string) ([]File, error) {
-	files, err := r.memory.List(dir)
-	return slices.DeleteFunc(files, func(f File) bool { return strings.HasPrefix(f.Name, linkPrefix) }), err
-}
-
-func (released) Overwrite(string, []byte) error { return nil }
-
-// downgrade runs a released build for a while, and leaves the meter off.
-func (l *life) downgrade() {
+// loseSafeguards measures for a while, and leaves the meter off. The outbox then has neither the link's second copy nor
+// the reserve, like one that a release before 0.7.0 stored.
+func (l *life) loseSafeguards() {
 	l.m.disk = disk{}
 	l.restart()
-	l.note("released build")
-	for name := range maps.Clone(l.m.names) {
-		if strings.HasSuffix(name, ".tmp") || strings.HasPrefix(name, "reserve") { // as if it had never had a reserve
-			l.require(l.m.Remove(name) == nil, "%s cannot be removed", name)
-		}
-	}
-	l.open(released{l.m})
+	l.note("no second copy and no reserve")
 	for range l.rng.IntN(4) {
-		l.require(l.measure() == nil, "the released build does not measure")
-		l.require(l.deliver(l.rng.IntN(3)) == nil, "the released build does not deliver")
+		l.require(l.measure() == nil, "the meter does not measure although there is room")
+		l.require(l.deliver(l.rng.IntN(3)) == nil, "the meter does not deliver although there is room")
 	}
 	if l.rng.IntN(2) == 0 { // only the head file then has the newest link
 		l.note("queue delivered, receipts archived")
-		l.require(l.deliver(len(l.o.Pending())) == nil, "the released build does not deliver")
+		l.require(l.deliver(len(l.o.Pending())) == nil, "the meter does not deliver although there is room")
 		receipts, _ := l.o.Receipts()
 		for _, item := range receipts {
 			l.require(l.m.Remove(ReceiptName(item.Counter)) == nil, "receipt %d cannot be moved", item.Counter)
 			delete(l.added, item.Counter)
 		}
 		l.require(l.m.SyncDir("receipts") == nil, "the archive is not durable")
+	}
+	for name := range maps.Clone(l.m.names) {
+		if strings.HasSuffix(name, ".tmp") || strings.HasPrefix(name, "reserve") {
+			l.require(l.m.Remove(name) == nil, "%s cannot be removed", name)
+		}
 	}
 	l.twice = false
 	l.reserved = false
@@ -440,10 +415,10 @@ func (l *life) step() {
 	case choice < 28:
 		l.damage("")
 	case choice < 29:
-		l.downgrade()
+		l.loseSafeguards()
 		l.damage([]string{"head", "newest sample", ""}[l.rng.IntN(3)])
 	default:
-		l.downgrade()
+		l.loseSafeguards()
 		l.fill()
 		l.restart()
 		l.covered["upgrade on a full disk"]++
@@ -469,8 +444,8 @@ func TestModel(t *testing.T) {
 
 	run(1)
 	run(2612347312483128493)  // a failed move into the reserve, and then a power cut
-	run(15403141821934974020) // a missing refused sample, a released build, and then a damaged head
-	run(13947535044336687530) // a missing sample, a released build, and then a damaged standing file
+	run(15403141821934974020) // a missing refused sample, no second copy, and then a damaged head
+	run(13947535044336687530) // a missing sample, no second copy, and then a damaged standing file
 	want := []string{"second copy missing", "link from the ledger", "remedy", "receipt deleted",
 		"drained on a full disk", "damage on a full disk", "upgrade on a full disk"}
 	for _, kind := range []string{"newest sample", "queue.sample", "head", "standing", "identity", "reserve",

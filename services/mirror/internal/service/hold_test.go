@@ -91,20 +91,12 @@ func (r *running) awaitReview() {
 	})
 }
 
-// eachJob runs a test on each kind of database, with the manual's ticket job and with that of release 0.6.0.
-func eachJob(t *testing.T, test func(t *testing.T, w *world, poll string)) {
+// withTicketJob runs a test on each kind of database, with the manual's ticket job.
+func withTicketJob(t *testing.T, test func(t *testing.T, w *world, poll string)) {
 	t.Parallel()
-	released, err := os.ReadFile("testdata/poll-0.6.0.sql")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, poll := range map[string]string{"manual": recipes(t)["poll"], "released": string(released)} {
-		t.Run(name, func(t *testing.T) {
-			dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
-				test(t, newWorld(t, db, statetest.Options{}), poll)
-			})
-		})
-	}
+	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
+		test(t, newWorld(t, db, statetest.Options{}), recipes(t)["poll"])
+	})
 }
 
 // mirrorSplit is like split. It leaves a database with all three vehicles, whose job has not read the last one.
@@ -138,7 +130,7 @@ func (w *world) wantReleased(s split, poll string) {
 }
 
 func TestC8_AHoldEndsInWithdrawalsOnlyIfTheRecoveryIsConfirmed(t *testing.T) {
-	eachJob(t, func(t *testing.T, w *world, poll string) {
+	withTicketJob(t, func(t *testing.T, w *world, poll string) {
 		s := w.mirrorSplit(t, poll)
 		w.recoverFrom(t, s.backup)
 		for range 2 { // a restart keeps the hold, and logs it again
@@ -166,7 +158,7 @@ func TestC8_AHoldEndsInWithdrawalsOnlyIfTheRecoveryIsConfirmed(t *testing.T) {
 }
 
 func TestC8_TheOperatorReleasesTheHoldOfAForgedRecovery(t *testing.T) {
-	eachJob(t, func(t *testing.T, w *world, poll string) {
+	withTicketJob(t, func(t *testing.T, w *world, poll string) {
 		s := w.mirrorSplit(t, poll)
 		w.recoverFrom(t, s.backup)
 		w.config.ForgedRecoveries = []string{strings.Repeat("0", 63) + "1"} // another one
@@ -187,7 +179,7 @@ func TestC8_TheOperatorReleasesTheHoldOfAForgedRecovery(t *testing.T) {
 // The follower has verified the dropped configuration, and stops. Later its own ledger returns.
 func TestC8_ARunningMirrorHoldsAndReleasesByItself(t *testing.T) {
 	testtier.Integration(t)
-	eachJob(t, func(t *testing.T, w *world, poll string) {
+	withTicketJob(t, func(t *testing.T, w *world, poll string) {
 		s := w.mirrorSplit(t, poll)
 		m := w.start().sync()
 		m.says("has not heard from a quorum") // it has read the ledger
@@ -238,7 +230,7 @@ func TestC8_AMirrorHoldsWithASavedStateOrANewerBundle(t *testing.T) {
 // A replica that missed the recovery serves the database's history, and even more of it.
 func TestC8_AStaleReplicaReleasesNoHold(t *testing.T) {
 	testtier.Integration(t)
-	eachJob(t, func(t *testing.T, w *world, poll string) {
+	withTicketJob(t, func(t *testing.T, w *world, poll string) {
 		s := w.mirrorSplit(t, poll)
 		later := w.pass(1, 90, "a")[0]
 		w.register("km 41", "b")
@@ -324,7 +316,7 @@ func TestC8_ASecondRecoveryDropsEverythingAfterTheFirst(t *testing.T) {
 // The job has read the feed, but not the outcomes, when the mirror meets the recovery.
 func TestAHoldWaitsForARunningJob(t *testing.T) {
 	testtier.Integration(t)
-	eachJob(t, func(t *testing.T, w *world, poll string) {
+	withTicketJob(t, func(t *testing.T, w *world, poll string) {
 		if w.kind() == "sqlite" {
 			return // it has one writer at a time
 		}
@@ -389,7 +381,7 @@ func (w *world) holdSiteCorrection(t *testing.T, poll string) (kept, held uint64
 }
 
 func TestAHeldSiteCorrectionAppliesAfterTheRelease(t *testing.T) {
-	eachJob(t, func(t *testing.T, w *world, poll string) {
+	withTicketJob(t, func(t *testing.T, w *world, poll string) {
 		kept, held := w.holdSiteCorrection(t, poll)
 		w.config.ForgedRecoveries = w.db.Rows("SELECT held_by FROM mirror")
 		w.start().releases()
@@ -400,7 +392,7 @@ func TestAHeldSiteCorrectionAppliesAfterTheRelease(t *testing.T) {
 }
 
 func TestADroppedSiteCorrectionCausesNoTicket(t *testing.T) {
-	eachJob(t, func(t *testing.T, w *world, poll string) {
+	withTicketJob(t, func(t *testing.T, w *world, poll string) {
 		w.holdSiteCorrection(t, poll)
 		w.trustLedger()
 		w.start().refuses("a recovery dropped the records from")
@@ -411,7 +403,7 @@ func TestADroppedSiteCorrectionCausesNoTicket(t *testing.T) {
 
 // The files in testdata are dumps of databases that commit 04529bb8 wrote. Their job has not read the last vehicle.
 func TestUpgradeFromVersion4(t *testing.T) {
-	eachJob(t, func(t *testing.T, w *world, poll string) {
+	withTicketJob(t, func(t *testing.T, w *world, poll string) {
 		s := w.split(t, func() {})
 		w.restore("version4")
 		w.db.Do("CREATE VIEW mine AS SELECT record, outcome FROM speed_measurements")

@@ -53,7 +53,7 @@ func TestC8_NoTicketStaysOpenOnADroppedStatement(t *testing.T) {
 		"a lifted doubt":    {90, func(w *world) { w.doubt("a", "noise") }, (*world).liftDoubt, "meterDoubted"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			eachJob(t, func(t *testing.T, w *world, poll string) {
+			withTicketJob(t, func(t *testing.T, w *world, poll string) {
 				w.register("km 41", "a")
 				w.register("km 41", "b")
 				judged := w.pass(1, c.kmh, "a")[0]
