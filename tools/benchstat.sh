@@ -9,6 +9,7 @@ old=${2:?$usage}
 bench=${3:?$usage}
 count=${4:?$usage}
 shift 4
+export GOTOOLCHAIN=local # the same Go builds both, whatever the old commit asks for
 work=$(mktemp -d)
 trap 'git worktree remove --force "$work/old" 2>/dev/null || true; rm -rf "$work"' EXIT
 git worktree add --quiet --detach "$work/old" "$old"

@@ -16,6 +16,7 @@ git config --file "$dir/gitconfig" "url.file://$dir/lacre.git.insteadOf" "https:
 cp -R examples/verify-go core/testdata/receipts "$dir"
 
 export GIT_CONFIG_GLOBAL=$dir/gitconfig GOPRIVATE=$module GOWORK=off GOFLAGS="-mod=mod ${GOFLAGS:-}" GOBIN=$dir/bin
+export GOTOOLCHAIN=local
 cd "$dir"
 
 echo "--- go install $module/cli/cmd/lacre@latest"

@@ -7,6 +7,7 @@
 #
 # LACRE_SEED repeats a run.
 set -euo pipefail
+eval "$(make --no-print-directory env)" # both trees use the installed Go, and share the cache of the main build
 
 commit=$(tools/release.sh commit "${1:?usage: tools/same-blocks.sh RELEASE [COUNT [FILE]]}")
 play() { go test -vet=off -count=1 -run TestC5_ScriptsGiveTheBlocksOfTheReleasedBuild "$@" ./core/state; }

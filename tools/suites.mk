@@ -10,9 +10,7 @@ MEASURE ?= /tmp/lacre-measure
 ONLY ?=
 INCIDENTS ?= # names of files in testbed/drills/links, without .sh
 SHOTS ?= # directory for the screenshots of `make browser`
-# Releases: the oldest, the last one without register proofs, and the newest. Each may also be set to a commit.
-PREVIOUS ?= 0.1.0
-RELEASED ?= 0.2.0
+# The release from which the drills start. It may also be set to a commit.
 NEWEST ?= $(shell tools/release.sh newest)
 AGE ?= # flags for `lacre bench age`
 DURATION ?= 60s
@@ -110,32 +108,27 @@ needs.arm := qemu-user
 arm: ## check the test vectors, and the results and fuel of the built-in modules, on emulated 32-bit and 64-bit ARM
 	tools/arm.sh
 
-##@ Suites: earlier releases
+##@ Suites: the newest release
 
 .PHONY: same-blocks
 same-blocks: ## check that release NEWEST produces the same blocks
 	tools/same-blocks.sh '$(NEWEST)'
 
 .PHONY: upgrade
-upgrade: build ## compare the blocks of RELEASED, and upgrade its network to the newest record version under load
-	tools/same-blocks.sh '$(RELEASED)'
-	testbed/drills/previous.sh '$(RELEASED)' bin/released
+upgrade: build ## upgrade a network of release NEWEST under load, and raise its record version to the newest
+	testbed/drills/previous.sh '$(NEWEST)' bin/released
 	testbed/drills/upgrade.sh bin bin/released
-
-.PHONY: releases
-needs.releases := python3-cryptography curl
-releases: DRILLED = $(shell tools/release.sh all)
-releases: build ## upgrade a network of 0.3.0 with two notified bodies, and test each release's meter and verifier on it
-	for release in $(DRILLED); do testbed/drills/previous.sh $$release bin/releases/$$release; done
-	testbed/drills/reports.sh bin $(addprefix bin/releases/,$(DRILLED))
-	testbed/drills/releases.sh bin $(addprefix bin/releases/,$(DRILLED))
-	testbed/drills/epochs.sh bin bin/releases/0.5.0
 
 .PHONY: rolling
 needs.rolling := openssl
-rolling: build ## upgrade from PREVIOUS, restart nodes and expire certificates under load; no submission may fail
-	testbed/drills/previous.sh '$(PREVIOUS)' bin/previous
+rolling: build ## upgrade from release NEWEST, restart nodes and expire certificates under load; no submission may fail
+	testbed/drills/previous.sh '$(NEWEST)' bin/previous
 	testbed/drills/rolling.sh bin $$([ -x bin/previous/lacre ] && echo bin/previous)
+
+.PHONY: released-tutorials
+needs.released-tutorials := $(needs.tutorial)
+released-tutorials: build ## run the tutorials of release NEWEST, edited by tools/upgrade-steps.patch, with today's programs
+	tools/released-tutorials.sh '$(NEWEST)' bin
 
 ##@ Suites: deployment and operation
 

@@ -60,12 +60,13 @@ func resultOfStep(n *statetest.Network, step statetest.Step) stepResult {
 // Under the record versions of the released build, this one accepts and refuses the same records and makes the same
 // blocks, including the block that raises the version beyond them.
 //
-// LACRE_SCRIPTS names another file than the committed one. With LACRE_RECORD=N the test first writes that file, with N
+// LACRE_SCRIPTS names another file than the committed one. With LACRE_RECORD=N the test only writes that file, with N
 // scripts for each record version from the seed LACRE_SEED.
 func TestC5_ScriptsGiveTheBlocksOfTheReleasedBuild(t *testing.T) {
 	path := cmp.Or(os.Getenv("LACRE_SCRIPTS"), "../testdata/scripts.json.gz")
 	if count, err := strconv.Atoi(os.Getenv("LACRE_RECORD")); err == nil {
 		recordScripts(t, path, count, 1)
+		return
 	}
 	playScripts(t, path, 4)
 }

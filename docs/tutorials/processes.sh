@@ -51,21 +51,21 @@ tell_logs() { # why: the last lines of every node's log
 
 quietly() { "$@" >said 2>&1 || { cat said >&2; return 1; }; }
 
-agree() { # agree LACRE: the organisations sign the draft of their member files; writes network/, sets $id and $pin
+agree() { # agree LACRE FLAGS...: all sign a draft of their member files with the flags; writes network/, sets $id, $pin
   local o
   quietly "$1" key new maker.pem
   quietly "$1" key new inspection.pem
   quietly "$1" network draft ./*/*.member --name roads.example ${ORDERING:+--ordering "$ORDERING"} \
-    --notified-body "inspection=$(awk '/^public key/ {print $3}' said)" --out draft
+    --notified-body "inspection=$(awk '/^public key/ {print $3}' said)" "${@:2}" --out draft
   id=$(awk '$1 == "id" {print $2}' said)
-  for o in "${organisations[@]}"; do # typed, because older binaries do not ask
-    quietly "$1" network sign draft --key "$o/keys/$o.pem" --member "$o/$o.member" --out "$o.sig" <<<"$id"
+  for o in "${organisations[@]}"; do
+    quietly "$1" network sign draft --key "$o/keys/$o.pem" --member "$o/$o.member" --digest "$id" --out "$o.sig"
   done
   quietly "$1" network assemble draft ./*.sig --out network
   pin=$(awk '$1 == "trust" {print $3}' said)
 }
 declare -A address # ROLE-ORGANISATION -> host:port[,raft port]
-found() { # found LACRE: the four found a network, in the current directory; sets $id and $pin
+found() { # found LACRE FLAGS...: the four found a network, in the current directory; sets $id and $pin
   local o role flags admin node
   for o in "${organisations[@]}"; do
     flags=()
@@ -80,7 +80,7 @@ found() { # found LACRE: the four found a network, in the current directory; set
     done
     quietly "$1" init "$o" --organisation "$o" "${flags[@]}"
   done
-  agree "$1"
+  agree "$@"
   for o in "${organisations[@]}"; do
     admin=()
     for node in "${nodes[@]}"; do
@@ -96,8 +96,8 @@ equip() { # equip LACRE: the network runs; the algorithm is approved and install
   quietly "$1" module test --out report.json
   quietly "$1" approval draft --network authority --notified-body inspection --manufacturer-key maker.pem --test-report report.json \
     --require 2 --of institute --of operator --of university --out approval.json
-  quietly "$1" statement sign approval.json --key inspection.pem --digest "$("$1" approval show approval.json --digest)" --out half.dsse
-  quietly "$1" statement sign half.dsse --key maker.pem --digest "$("$1" approval show half.dsse --digest)" --out approval.dsse
+  quietly "$1" statement sign approval.json --key inspection.pem --digest "$("$1" statement show approval.json --digest)" --out half.dsse
+  quietly "$1" statement sign half.dsse --key maker.pem --digest "$("$1" statement show half.dsse --digest)" --out approval.dsse
   quietly "$1" statement submit approval.dsse --network authority
   quietly "$1" module install speed --network operator
   quietly "$1" meter keygen north --network operator

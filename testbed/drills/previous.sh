@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds the binaries of a release: previous.sh RELEASE DIR. RELEASE is a version or a commit. If a shallow clone lacks
-# the commit, the script reports that and leaves DIR empty. It uses this checkout's Go toolchain, not the release's.
+# the commit, the script reports that and leaves DIR empty. It uses the installed Go and this checkout's flags, so that
+# unchanged packages come from Go's cache.
 set -euo pipefail
 
 root=$(dirname "$0")/../..
@@ -14,9 +15,9 @@ if ! git rev-parse --quiet --verify "$commit^{commit}" >/dev/null; then
   exit 0
 fi
 tree=$(mktemp -d)
-trap 'git worktree remove --force "$tree/source" 2>/dev/null || true; rm -rf "$tree"' EXIT
-git worktree add --quiet --detach "$tree/source" "$commit"
-cd "$tree/source"
-CGO_ENABLED=0 go build -trimpath -ldflags "-X github.com/lacre-metrology/lacre/platform/version.version=$(git rev-parse --short HEAD)" \
-  -o "$out/" ./cli/cmd/lacre ./services/ledger/cmd/lacre-ledger ./services/compute/cmd/lacre-compute \
+trap 'rm -rf "$tree"' EXIT
+git -C "$root" archive "$commit" | tar -x -C "$tree"
+cd "$tree"
+go build -ldflags "-X github.com/lacre-metrology/lacre/platform/version.version=$1" -o "$out/" \
+  ./cli/cmd/lacre ./services/ledger/cmd/lacre-ledger ./services/compute/cmd/lacre-compute \
   ./services/ingest/cmd/lacre-ingest ./services/approval/cmd/lacre-approval

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Tests maintenance of a running network under continuous traffic. Its nine processes are upgraded one at a time from
-# older binaries and restarted one at a time. Every certificate then expires, and two nodes get a new TLS key. No
-# submission may fail: each vehicle must get its receipt, although the meter may have to resend. On failure, the
-# script prints the failing line. See docs/operate/change.md and docs/operate/certificates.md.
+# Tests maintenance of a running network under continuous traffic from a meter of the newest release. The nine processes
+# are upgraded one at a time from that release, and restarted one at a time. Every certificate then expires, and two
+# nodes get a new TLS key. No submission may fail: each vehicle must get its receipt, although the meter may have to
+# resend. On failure, the script prints the failing line. See docs/operate/change.md and docs/operate/certificates.md.
 #
 #   testbed/drills/rolling.sh DIR [OLD]    # directories of the binaries; OLD is upgraded from. Needs openssl
 set -euo pipefail
@@ -10,6 +10,7 @@ set -euo pipefail
 new=$(realpath "$1")
 old=${2:+$(realpath "$2")}
 lacre=$new/lacre
+released=${old:-$new}/lacre # founds the network, and is the meter
 work=$(mktemp -d)
 . "$(dirname "$(realpath "$0")")/../../docs/tutorials/processes.sh" # which processes, at which ports
 say() { printf '\n== %s (%d s)\n' "$*" "$SECONDS"; }
@@ -34,18 +35,18 @@ trap finish EXIT
 cd "$work"
 
 say "1. four organisations found a network"
-found "${old:-$new}/lacre" # a configuration may have keys that older binaries do not know
+found "$released" --readers everybody
 for node in "${nodes[@]}"; do start "$node" "${old:-$new}"; done
 quietly "$lacre" network wait operator
 
 say "2. an algorithm is approved, a meter registered"
-equip "$lacre"
+equip "$released"
 
 measure_on() { # simulates vehicles until the file stop exists or a vehicle gets no receipt
   local seed=0
   until [ -e stop ]; do
     seed=$((seed + 1))
-    "$lacre" meter simulate north --network operator --passes 1 --seed "$seed" --timeout 5m >traffic.said 2>&1 ||
+    "$released" meter simulate north --network operator --passes 1 --seed "$seed" --timeout 5m >traffic.said 2>&1 ||
       { cp traffic.said traffic.log; return 1; }
     echo "$seed" >passed.new
     mv passed.new passed # readers always see a complete number
@@ -78,7 +79,7 @@ if [ -n "$old" ]; then
   roll "$new"
 fi
 
-say "4. the record version is raised, and measurements are no longer public"
+say "4. measurements are no longer public"
 change() { # change NAME FLAGS..: the next configuration, signed by three of the four organisations
   local name=$1 keys=()
   shift
@@ -88,10 +89,8 @@ change() { # change NAME FLAGS..: the next configuration, signed by three of the
   quietly "$lacre" statement submit "$name.dsse" --network operator
 }
 replica=(--server "${address[replica-university]}" --spki "$("$lacre" key show university/nodes/replica-university/tls.pem | sed -n 's/^SPKI digest *//p')")
-if [ -z "$old" ]; then change everybody --readers everybody; fi # as in a network that older binaries founded
 soon "$lacre" receipt get north 1 "${replica[@]}" --out north-1.tlog # as anybody
 code=$("$lacre" receipt code north-1.tlog)
-if [ -n "$old" ]; then change version --record-version 2; fi
 change readers --readers concerned
 unread() { ! "$lacre" receipt get north 1 "${replica[@]}" >refusal 2>&1 && grep 'PERMISSION_DENIED' refusal; }
 soon unread # this replica may certify the change a moment after others
@@ -131,11 +130,6 @@ soon --while "$traffic" exceeds $((before + 1)) cat passed
 for node in "${nodes[@]}"; do quietly "$lacre" certificate issue "$(home "$node")" "$node" --days 365; done
 for node in "${nodes[@]}"; do shows "$node" yes; done
 soon "$lacre" doctor --network institute
-
-if [ -n "$old" ]; then
-  say "6b. the record version is raised again, past versions 3 to 5"
-  change newest --record-version 6
-fi
 
 say "7. a replica and an endorser get another TLS key each; the old one is refused"
 renew() { # renew NODE

@@ -1,5 +1,5 @@
-# The steps that upgrade.sh and releases.sh share. Sourcing it enters a new working directory. The script sets $old and
-# $new to directories of binaries, and ${build[METER]} to that of each meter that measures throughout.
+# The steps of upgrade.sh. Sourcing it enters a new working directory. The script sets $old and $new to directories of
+# binaries, and ${build[METER]} to that of each meter that measures throughout.
 
 work=$(mktemp -d)
 . "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../../docs/tutorials/processes.sh"
@@ -68,7 +68,7 @@ change() { # change NAME FLAGS...: the next configuration, signed by three organ
   # A replica that the change removes may end before it answers; submitting again is safe.
   soon "$new/lacre" statement submit "$name.dsse" --network operator
 }
-replace_replica() { # replace_replica FLAGS...: replaces replica-institute; the flags are those of "lacre ledger join"
+replace_replica() { # replaces replica-institute
   successor=replica-institute-2
   keys=institute/nodes/$successor
   port; raft=$port; port
@@ -79,7 +79,7 @@ replace_replica() { # replace_replica FLAGS...: replaces replica-institute; the 
   for o in "${organisations[@]}"; do quietly "$new/lacre" network learn "$keys/$successor.member" --network "$o"; done
   for node in "${nodes[@]}"; do kill -HUP "${process[$node]}"; done
   quietly "$new/lacre" node register "$keys/$successor.member" --key institute/keys/institute.pem --network institute
-  quietly "$new/lacre" ledger join "$keys/config.yaml" --network-id "$id" "$@"
+  quietly "$new/lacre" ledger join "$keys/config.yaml" --network-id "$id"
   start "$successor" "$new"
   also="$keys/cosigner.pem $keys/log.pem" change swap --add-replica "$keys/$successor.member" \
     --remove-replica replica-institute

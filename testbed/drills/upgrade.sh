@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Upgrades a network of record version 4 while vehicles pass, and raises its record version to the newest. Two meters
-# measure throughout and are never restarted, one of each build. No submission may fail, and the released build must
-# keep verifying receipts, also after a later change of the replicas. docs/operate/upgrade.md.
+# The newest release founds a network of record version 4. The script upgrades it while vehicles pass, and raises its
+# record version to the newest. Two meters measure throughout and are never restarted, one of each build. No submission
+# may fail, and the release must keep verifying receipts, also after a later change of the replicas.
+# See docs/operate/upgrade.md.
 #
 #   testbed/drills/upgrade.sh NEW OLD    # directories of the binaries; ORDERING=bft chooses the engine
 set -euo pipefail
@@ -12,7 +13,7 @@ if [ ! -x "$old/lacre" ]; then
   echo "$old has no lacre: nothing to upgrade from"
   exit 0
 fi
-version=6
+version=$(awk '$1 == "const" && $2 == "RecordVersion" {print $4}' "$(dirname "$0")/../../core/state/version.go")
 . "$(dirname "$(realpath "$0")")/upgrade.bash"
 declare -A build=([north]=$old [south]=$new) # of each meter
 
@@ -60,7 +61,7 @@ questions() { # asks about the present with an empty cache, and sets $replays to
 }
 
 say "1. the old build founds a network; a meter of each build measures"
-found "$old/lacre"
+found "$old/lacre" --record-version 4
 for node in "${nodes[@]}"; do start "$node" "$old"; done
 quietly "$old/lacre" network wait operator
 equip "$old/lacre"
@@ -89,6 +90,9 @@ questions
 [ "$replays" -gt 0 ] || fail "no stream of blocks was counted below record version 5, where questions replay"
 
 say "3. the record version is raised to $version"
+old_knows_version=yes # only then does the old build draft the change
+"$old/lacre" network change draft --network operator --record-version "$version" --out probe.json >said 2>&1 ||
+  old_knows_version=no
 change version --record-version "$version"
 measures "record version $version"
 quietly "$old/lacre" trust update --network authority --trust verifier/trust
@@ -111,16 +115,24 @@ undecided() { # undecided CODE COMMAND...: the old build names the version as th
   { [ "$code" -eq "$1" ] && grep -q 'UNSUPPORTED_VERSION' said; } ||
     fail "the old \"lacre ${*:2}\" has exit code $code, want $1 and UNSUPPORTED_VERSION: $(cat said)"
 }
-undecided 2 receipt verify receipt.tlog --today --trust verifier/trust --network authority
-undecided 3 meter history north --network authority
-for node in endorser-university gateway-operator approval-authority; do
-  stop "$node"
-  start "$node" "$old"
-  ends "$node" 5
-  start "$node" "$new"
-  quietly "$new/lacre" network wait operator "$node"
-done
-measures "an old endorser, gateway and approval service ended with exit code 5"
+if [ "$old_knows_version" = no ]; then
+  undecided 2 receipt verify receipt.tlog --today --trust verifier/trust --network authority
+  undecided 3 meter history north --network authority
+  for node in endorser-university gateway-operator approval-authority; do
+    stop "$node"
+    start "$node" "$old"
+    ends "$node" 5
+    start "$node" "$new"
+    quietly "$new/lacre" network wait operator "$node"
+  done
+  measures "an old endorser, gateway and approval service ended with exit code 5"
+else
+  quietly "$old/lacre" receipt verify receipt.tlog --today --trust verifier/trust --network authority
+  quietly "$old/lacre" meter history north --network authority
+  switch "$old" endorser-university gateway-operator approval-authority
+  measures "an old endorser, gateway and approval service work under record version $version"
+  switch "$new" endorser-university gateway-operator approval-authority
+fi
 
 say "6. a replica is replaced; its successor fetches blocks of both versions"
 replace_replica
