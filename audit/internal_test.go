@@ -71,7 +71,8 @@ func FuzzParseState(f *testing.F) {
 	f.Add([]byte(stateMagic))
 	before := s.clone()
 	before.past.Unknown = true
-	f.Add(before.Bytes()[:len(before.Bytes())-32])
+	v2 := before.encode(stateMagic)
+	f.Add(v2[:len(v2)-32])
 	before.past = past{
 		Found:  []Finding{{Kind: ModuleWithheld, Detail: "\xff", Measurements: 3}},
 		Absent: [][2]uint64{{1, 2}}, Open: &part{Codes: map[uint32]uint64{1: 2}},
@@ -90,8 +91,12 @@ func FuzzParseState(f *testing.F) {
 			}
 			return
 		}
-		if again := parsed.Bytes(); !bytes.Equal(again, file) {
+		again := parsed.Bytes()
+		if bytes.HasPrefix(file, []byte(pastMagic)) && !bytes.Equal(again, file) {
 			t.Fatalf("%x is read and written as %x", file, again)
+		}
+		if _, err := ParseState(again); err != nil {
+			t.Fatalf("%x is written as %x: %v", file, again, err)
 		}
 	})
 }

@@ -41,11 +41,6 @@ type part struct {
 	Since          uint64            `json:"since"`
 }
 
-// absent reports whether p holds nothing beyond what the v2 format can store.
-func (p *past) absent() bool {
-	return p.Unknown && p.Open == nil && len(p.Found) == 0 && p.Omitted == 0 && len(p.Absent) == 0
-}
-
 // bytes encodes p as JSON. It encodes twice so that the output survives a round trip
 // even if a string was not valid UTF-8.
 func (p *past) bytes() []byte {

@@ -157,12 +157,12 @@ func TestStateOfTheFormBeforeIsRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	kept, err := audit.ParseState(text)
-	if err != nil || !bytes.Equal(kept.Bytes(), text) {
-		t.Fatalf("it is not in canonical form: %v", err)
+	if err != nil {
+		t.Fatal(err)
 	}
 	n := honest(t)
 	o := options(n)
-	o.Resume = kept
+	o.Resume = reread(t, kept) // in the current format
 	r := run(t, copyOf(n), o)
 	if r.Verdict != receipt.Verified || r.FromHeight != kept.Next() || r.Height != n.Store.Head().Height ||
 		!strings.Contains(r.Conclusion, "for earlier findings see the report of the previous audit") {

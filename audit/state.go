@@ -261,9 +261,7 @@ func (v *view) read(height uint64) (*Block, error) {
 	return nil, errors.New("the source no longer has it")
 }
 
-// The v3 format adds the results of earlier audits. Older programs reject it, so they cannot
-// silently drop those results. The v2 format is still read, and is written if there is nothing
-// to add.
+// The v3 format adds the results of earlier audits to the v2 format, which is only read.
 const (
 	stateMagic = "lacre/audit-state/v2\n"
 	pastMagic  = "lacre/audit-state/v3\n"
@@ -273,11 +271,11 @@ const (
 var ErrState = errors.New("not the state of an audit")
 
 // Bytes returns the canonical encoding of the state (see core/kept).
-func (s *State) Bytes() []byte {
-	magic := pastMagic
-	if s.past.absent() {
-		magic = stateMagic
-	}
+func (s *State) Bytes() []byte { return s.encode(pastMagic) }
+
+// encode returns the state in the format with the given magic. ParseState needs both formats to check that its input
+// is canonical.
+func (s *State) encode(magic string) []byte {
 	w := kept.NewWriter(magic)
 	w.Values(s.values)
 	w.Number(uint64(len(s.blocks)))
@@ -330,7 +328,7 @@ func ParseState(b []byte) (*State, error) {
 	if len(s.blocks) == 0 || s.Head().Height+1 != s.Next() || s.Head().Size != s.tree.Size() {
 		return nil, fmt.Errorf("%w: its parts do not match", ErrState)
 	}
-	if !bytes.Equal(s.Bytes(), b) { // overlong numbers, unsorted or duplicate keys
+	if !bytes.Equal(s.encode(magic), b) { // overlong numbers, unsorted or duplicate keys
 		return nil, fmt.Errorf("%w: not in its canonical form", ErrState)
 	}
 	return s, nil

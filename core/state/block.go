@@ -23,8 +23,8 @@ type Options struct {
 	// DeferHistory makes Replay follow rule S11. The verdicts of a canary reveal then stay unchecked, so the caller must
 	// either verify a certificate that covers the block or call Sealed.CheckDeferred.
 	DeferHistory bool
-	// CompactTree stores the register's tree in less space, from record version 6. It changes only the writes under
-	// PrefixTree, which no header covers. A view may have blocks with and without it.
+	// CompactTree stores the register's tree in less space. It changes only the writes under PrefixTree, which no
+	// header covers. A view may have blocks with and without it.
 	CompactTree bool
 }
 

@@ -22,10 +22,6 @@ const (
 	prefixRoot     = PrefixTree + "r" // 0, height in 8 bytes -> digest of the block's writes, and the root after it
 )
 
-// compactSince is the first record version whose blocks may store the tree in trie.Compact. Until a network has that
-// version, its replicas can return to a release that reads only trie.Plain.
-const compactSince = 6
-
 func chunkKey(height, position uint64) []byte {
 	return binary.BigEndian.AppendUint32([]byte(numbered(prefixChunk, height)), uint32(position))
 }
@@ -91,7 +87,7 @@ func (b *Block) sealRegister() ([]Write, digest.Digest, error) {
 		return nil, digest.Zero, err
 	}
 	layout := trie.Plain
-	if b.compactTree && b.config.versionOf(b.height) >= compactSince {
+	if b.compactTree {
 		layout = trie.Compact
 	}
 	root, chunks, err := trie.Update(stored, root, b.height, entries, layout)

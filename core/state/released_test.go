@@ -79,12 +79,18 @@ func TestC5_ScriptsGiveTheBlocksOfRecordVersion6(t *testing.T) {
 	playScripts(t, path, 2)
 }
 
-// A host with a compact tree gets the frozen blocks and the same proofs. Before version 6, it stores the same bytes.
+// A host with a compact tree gets the frozen blocks and the same proofs. So does a host whose blocks alternate
+// between the two layouts, as after an upgrade or a return to release 0.7.0.
 func TestC5_ACompactTreeChangesNoBlockOrProof(t *testing.T) {
 	for _, script := range readScripts(t, "../testdata/scripts-6.json.gz") {
 		plain, compact := &statetest.Network{TB: t, Store: statetest.NewStore()}, statetest.NewStore()
+		mixed := statetest.NewStore()
 		replay := func(s *statetest.Store, head state.BlockRef, leaves [][]byte) state.BlockRef {
-			sealed, err := state.Replay(s, head, state.Options{CompactTree: s == compact}, leaves,
+			options := state.Options{CompactTree: s == compact}
+			if s == mixed {
+				options.CompactTree = head.Height%2 == 1
+			}
+			sealed, err := state.Replay(s, head, options, leaves,
 				func(int) (state.RawVector, bool) { return state.RawVector{}, false })
 			if err != nil {
 				t.Fatalf("seed %d: %v", script.Seed, err)
@@ -94,19 +100,25 @@ func TestC5_ACompactTreeChangesNoBlockOrProof(t *testing.T) {
 		var head state.BlockRef
 		for _, leaves := range script.Before {
 			replay(plain.Store, head, leaves)
+			replay(mixed, head, leaves)
 			head = replay(compact, head, leaves)
 		}
-		if same := plain.Store.Digest() == compact.Digest(); same != (script.Version < 6) {
-			t.Errorf("version %d, seed %d: the stored trees are equal: %v", script.Version, script.Seed, same)
+		if plain.Store.Digest() == compact.Digest() {
+			t.Errorf("version %d, seed %d: the stored trees are equal", script.Version, script.Seed)
 		}
 		for i, s := range script.Steps {
 			if _, made := plain.Play(s.Step); made {
-				head = replay(compact, head, plain.Store.BlockLeaves(head.Height+1))
+				leaves := plain.Store.BlockLeaves(head.Height + 1)
+				replay(mixed, head, leaves)
+				head = replay(compact, head, leaves)
 			}
 			want, _ := state.ProveRegister(plain.Store, head.Height, []state.KeyRange{{}}, 1<<30)
-			got, err := state.ProveRegister(compact, head.Height, []state.KeyRange{{}}, 1<<30)
-			if err != nil || head != s.Made.Head || !bytes.Equal(got, want) {
-				t.Fatalf("version %d, seed %d, step %d: the block or its proof differs (%v)", script.Version, script.Seed, i, err)
+			for _, store := range []*statetest.Store{compact, mixed} {
+				got, err := state.ProveRegister(store, head.Height, []state.KeyRange{{}}, 1<<30)
+				if err != nil || store.Head() != s.Made.Head || !bytes.Equal(got, want) {
+					t.Fatalf("version %d, seed %d, step %d: the block or its proof differs (%v)", script.Version,
+						script.Seed, i, err)
+				}
 			}
 		}
 	}

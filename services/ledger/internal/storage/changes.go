@@ -182,15 +182,7 @@ func (s *writer) putWrites(tx *bbolt.Tx, blocks []Block, t *tip) (merged []state
 	if err != nil {
 		return nil, err
 	}
-	if err := appendRows(changes, writes, nextRow(changes), 1, t); err != nil {
-		return nil, err
-	}
-	// An older program may have to take over this store. That program stores one value per block, keyed by height,
-	// unless there are already enough values for it to merge.
-	if nextRow(changes) > height+1 && t.changes+1 < mergedTogether {
-		return merge(tx, blocks, t)
-	}
-	return nil, nil
+	return nil, appendRows(changes, writes, nextRow(changes), 1, t)
 }
 
 func nextRow(b *bbolt.Bucket) uint64 {

@@ -78,10 +78,9 @@ func TestChangesAreWrittenOnce(t *testing.T) {
 	}
 }
 
-// An earlier program has one value for each block in the table of changes, under the block's
-// height. This one goes on behind them, and it behind what this one left: its next value
-// comes last too, unless it merges at once.
-func TestChangesAreInOrderForEarlierProgramsToo(t *testing.T) {
+// Early releases stored one row for each block in the table of changes, under the block's height. New rows follow
+// such a row.
+func TestChangesFollowARowThatIsKeyedByHeight(t *testing.T) {
 	dir := t.TempDir()
 	s, m := mustOpen(t, dir, small()), newMaker(t, 93)
 	want := make(map[string][]byte)
@@ -93,22 +92,14 @@ func TestChangesAreInOrderForEarlierProgramsToo(t *testing.T) {
 		}
 		maps.Copy(want, values)
 		must(t, s.Commit(m.batch(m.written(values))))
-		must(t, view(s.db, func(tx *bbolt.Tx) error {
-			last, _ := tx.Bucket([]byte(tableChanges)).Cursor().Last()
-			if waiting := s.tip.changes; waiting+1 < mergedTogether && bytes.Compare(last, number(s.tip.blocks)) >= 0 {
-				t.Errorf("%d values wait, the last under %x, and an earlier program goes on under height %d", waiting, last,
-					s.tip.blocks)
-			}
-			return nil
-		}))
 	}
-	for round := range 4 * mergedTogether {
-		commit([]int{1, 90, 2, 400, 3}[round%5])
-		if s.tip.changes != 1 {
-			continue
+	for round := range 4 {
+		for s.tip.changes != 0 || s.tip.blocks == 0 {
+			commit(90)
 		}
+		commit(3) // the table's only row
 		must(t, s.Close())
-		tamper(t, dir, func(tx *bbolt.Tx) error { // as an earlier program has it
+		tamper(t, dir, func(tx *bbolt.Tx) error { // as those releases stored it
 			b := tx.Bucket([]byte(tableChanges))
 			key, sealed := b.Cursor().First()
 			value, err := tableChanges.open(key, sealed)
@@ -116,7 +107,7 @@ func TestChangesAreInOrderForEarlierProgramsToo(t *testing.T) {
 			return errors.Join(err, b.Delete(key), tableChanges.put(b, height, sealable(value)))
 		})
 		s = mustOpen(t, dir, small())
-		commit(1 + round)
+		commit(1 + 100*round)
 		must(t, s.Close())
 		s = mustOpen(t, dir, small())
 		for key, value := range want {

@@ -16,8 +16,7 @@ import (
 //
 // Invariants:
 //   - The key of a deferred row is a positive multiple of deferredStep. Every other row follows the last deferred one.
-//   - A sweep removes all writes of a key or none. So the newest write in the table is still the key's value, and an
-//     earlier release reads and merges the table correctly.
+//   - A sweep removes all writes of a key or none. So the newest write in the table is still the key's value.
 
 const (
 	deferredStep = 1 << 32
@@ -86,11 +85,7 @@ func (s *writer) mergeOrDefer(tx *bbolt.Tx, blocks []Block, t *tip) (merged []st
 	if err == nil {
 		err = putState(tx, merged, t)
 	}
-	if err != nil || t.changes >= mergedTogether {
-		return merged, err
-	}
-	rest, err := merge(tx, nil, t) // the oldest release would misplace its next row; see putWrites
-	return append(merged, rest...), err
+	return merged, err
 }
 
 // sweep removes the writes of a range of keys from tableChanges, and returns the newest of each key. The range begins

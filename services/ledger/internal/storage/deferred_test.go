@@ -102,9 +102,6 @@ func TestDeferredCountersAreStateLikeOther(t *testing.T) {
 				t.Fatalf("%d rows remain after a merge", s.tip.changes)
 			}
 			must(t, view(s.db, func(tx *bbolt.Tx) error {
-				if next := nextRow(tx.Bucket([]byte(tableChanges))); s.tip.changes+1 < mergedTogether && next > s.tip.blocks {
-					t.Errorf("the oldest release would put row %d before row %d", s.tip.blocks, next-1)
-				}
 				keys := map[string][]byte{}
 				err := eachChange(tx, true, func(w state.Write) { keys[string(w.Key)] = w.Value })
 				if !maps.EqualFunc(keys, s.hot.unmerged, bytes.Equal) {
@@ -116,7 +113,7 @@ func TestDeferredCountersAreStateLikeOther(t *testing.T) {
 		if round%3 == 1 {
 			must(t, s.Close())
 			if round%2 == 0 {
-				tamper(t, dir, func(tx *bbolt.Tx) error { // an earlier release merges everything
+				tamper(t, dir, func(tx *bbolt.Tx) error { // a merge of all rows leaves the same state
 					tip, err := readTip(tx)
 					_, failed := merge(tx, nil, &tip)
 					return errors.Join(err, failed, tip.write(tx))

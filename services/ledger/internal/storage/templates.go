@@ -7,11 +7,8 @@ import (
 
 	"github.com/klauspost/compress/s2"
 	"go.etcd.io/bbolt"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/core/state"
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
 
 // Meters that are registered together differ in little but their ids and keys. When many are written at once, the
@@ -25,9 +22,6 @@ const (
 	// templatesVersion is the first byte of the tip of a store with templates. Their number and an ordinary tip follow.
 	// A program that does not know templates takes the byte for a later version, and refuses to start.
 	templatesVersion = 129
-	// templatesSince is the first record version under which meters are compressed. Until a network has that version,
-	// its replicas can return to a release that reads only plain values.
-	templatesSince = 6
 	// minCompressed is the number of meters that is worth a template.
 	minCompressed = 16
 	// maxCompressedBytes bounds a meter's value that is compressed, or used as a template.
@@ -58,17 +52,14 @@ func compressible(w state.Write) bool {
 
 // addTemplate stores a template for the meters among writes, and returns it. It returns nil if they are to stay plain.
 func addTemplate(tx *bbolt.Tx, writes []state.Write, t *tip) (*s2.Dict, error) {
-	stored, err := tableState.get(tx, []byte(state.KeyConfig))
 	var meters [][]byte
 	for _, w := range writes {
 		if compressible(w) {
 			meters = append(meters, w.Value)
-		} else if string(w.Key) == state.KeyConfig {
-			stored = w.Value
 		}
 	}
-	if err != nil || len(meters) < minCompressed || recordVersionIn(stored) < templatesSince {
-		return nil, err
+	if len(meters) < minCompressed {
+		return nil, nil
 	}
 	b, err := tx.CreateBucketIfNotExists([]byte(tableTemplates))
 	if err != nil {
@@ -77,16 +68,6 @@ func addTemplate(tx *bbolt.Tx, writes []state.Write, t *tip) (*s2.Dict, error) {
 	template := s2.MakeDict(clone(meters[0]), nil)
 	t.templates++
 	return template, tableTemplates.put(b, number(t.templates), sealable(template.Bytes()))
-}
-
-// recordVersionIn returns the record version in the state's configuration, or 0 if it cannot be decoded.
-func recordVersionIn(value []byte) uint32 {
-	var stored statev1.Config
-	var config recordv1.NetworkConfig
-	if proto.Unmarshal(value, &stored) != nil || proto.Unmarshal(stored.GetPayload(), &config) != nil {
-		return 0
-	}
-	return config.GetRecordVersion()
 }
 
 // compress returns the stored form of a write, given the newest template and its number.

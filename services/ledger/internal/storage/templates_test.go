@@ -14,14 +14,12 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/testseed"
 	"github.com/lacre-metrology/lacre/core/wire"
-	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 )
 
-// registered returns a configuration of a record version, and the values of n similar meters.
-func (m *maker) registered(version uint32, first, n int) map[string][]byte {
-	values := map[string][]byte{state.KeyConfig: wire.MustEncode(&statev1.Config{
-		Payload: wire.MustEncode(&recordv1.NetworkConfig{RecordVersion: version})})}
+// registered returns the values of n similar meters.
+func (m *maker) registered(first, n int) map[string][]byte {
+	values := map[string][]byte{}
 	model := m.bytes(300)
 	for i := range n {
 		values[state.MeterKey(fmt.Sprint(first+i))] = wire.MustEncode(&statev1.Meter{Registration: m.bytes(32),
@@ -30,23 +28,22 @@ func (m *maker) registered(version uint32, first, n int) map[string][]byte {
 	return values
 }
 
-func TestMetersAreCompressedOnlyOnceNoEarlierReleaseCanReturn(t *testing.T) {
+func TestPlainAndCompressedMetersAreReadSideBySide(t *testing.T) {
 	dir := t.TempDir()
 	s, m := mustOpen(t, dir, small()), newMaker(t, testseed.New(t))
 	want := map[string][]byte{}
 	for _, step := range []struct {
-		version    uint32
 		first, n   int
 		compressed bool
 		store      byte
 	}{
-		{5, 0, 50, false, tipVersion},
-		{6, 50, minCompressed - 1, false, tipVersion},
-		{6, 40, 50, true, templatesVersion},
-		{6, 80, 50, true, templatesVersion},
-		{6, 40, 1, false, templatesVersion}, // replaces the meter that is the first template
+		{0, minCompressed - 1, false, tipVersion},
+		{50, minCompressed - 1, false, tipVersion},
+		{40, 50, true, templatesVersion},
+		{80, 50, true, templatesVersion},
+		{40, 1, false, templatesVersion}, // replaces the meter that is the first template
 	} {
-		values := m.registered(step.version, step.first, step.n)
+		values := m.registered(step.first, step.n)
 		values["m/large"] = wire.MustEncode(&statev1.Meter{RegistrationPayload: m.bytes(maxCompressedBytes)})
 		maps.Copy(want, values)
 		must(t, s.Commit(m.batch(m.written(values), m.written(nil))))
@@ -72,7 +69,7 @@ func TestALostTemplateIsDamage(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		s, m := mustOpen(t, dir, small()), newMaker(t, 94)
-		must(t, s.Commit(m.batch(m.written(m.registered(6, 0, 20)), m.written(nil))))
+		must(t, s.Commit(m.batch(m.written(m.registered(0, 20)), m.written(nil))))
 		must(t, s.Close())
 		tamper(t, dir, lose)
 		var lost *DataLossError
