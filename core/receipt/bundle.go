@@ -78,7 +78,7 @@ func ParseBundle(encoded []byte) (*recordv1.Bundle, error) {
 	return b, nil
 }
 
-// restoreRegistration returns a registration to its field, if it was put into the history for old verifiers.
+// restoreRegistration returns a registration to its field, if the bundle has it as the first item of the history.
 func restoreRegistration(b *recordv1.Bundle) {
 	if h := b.GetHistory(); b.GetRegistration() == nil && len(h) > 0 && payloadType(h[0]) == record.TypeMeterRegistration {
 		b.Registration, b.History = h[0], h[1:]

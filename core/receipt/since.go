@@ -31,7 +31,7 @@ func (c *checker) standing() (string, error) {
 	c.contents.KnownBlock = known(given.GetBlocks(), blocks, c.receipt.Sample)
 	c.contents.LastBlock = blocks.of(c.checkpoint.Size - 1)
 	var reveals []Stated
-	var statuses []*recordv1.ProvenRecord // of the module; a replacement (rule S14) is listed here for old verifiers
+	var statuses []*recordv1.ProvenRecord // of the module; a bundle may list a replacement (rule S14) here
 	var hidden error                      // set if the bundle lists another statement on the meter or module as unrelated
 	for i, p := range given.GetOthers() {
 		if err := c.ascending(given.GetOthers(), i); err != nil {

@@ -27,7 +27,7 @@ prefix) or file.
              captured
 
 From record version 6, a status replaces those that contradict it and are not yet
-in force. Verifiers of earlier releases then cannot check the module's history.`,
+in force.`,
 		Example: `  lacre approval status suspend "speed 1.2.0" --at 2026-03-01T00:00:00Z --reason "examination" --out suspend.json
   lacre approval status supersede "speed 2.0.0" --successor "speed 3.0.0" --at 2026-06-01 --out supersede.json`,
 		Args: base.Exactly(2),

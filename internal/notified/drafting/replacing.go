@@ -98,7 +98,6 @@ func (s *summariser) replaced(e *envelope.Envelope, m proto.Message) error {
 	for _, was := range decisions(old) {
 		if next != nil && was.unixNano > time.Now().UnixNano() && !slices.Contains(decisions(next), was) {
 			s.say("replaces "+was.kind, with{"from": notation.Second(was.unixNano)})
-			s.remark("old verifiers")
 		}
 	}
 	return err

@@ -425,7 +425,6 @@ func (s *summariser) complete(ctx context.Context, subject string, tree *fieldtr
 		e.add(m.GetEffectiveAtUnixNano(), 0, s.users(ctx, subject, e)...)
 		if m.GetAction() == recordv1.AlgorithmAction_ALGORITHM_ACTION_SUPERSEDE && len(m.GetSuccessor()) == 0 {
 			e.key, e.captures = "AlgorithmStatus cancel", nil
-			s.remark("old verifiers")
 		}
 	case *recordv1.Doubt:
 		err = s.doubt(m, s.users(ctx, m.GetAbout(), e), e)

@@ -66,10 +66,6 @@ func (s *Server) bundle(ctx context.Context, m *receipt.Measurement, index uint6
 		if bundle.Standing, err = g.standing(ctx, bundle, portable || response.RegisterProof == nil); err != nil {
 			return nil, fmt.Errorf("status of record %d: %w", index, err)
 		}
-	} else if !request.GetWithoutRawVector() { // "lacre meter compare" asks without both, and needs a verified bundle
-		if err := g.avoidRefutation(bundle); err != nil {
-			return nil, fmt.Errorf("signers in the bundle of record %d: %w", index, err)
-		}
 	}
 	response.Bundle, err = receipt.BuildBundle(bundle)
 	return response, err

@@ -90,10 +90,6 @@ func (g *bundleBuilder) standing(ctx context.Context, b *recordv1.Bundle, withOt
 	if err != nil {
 		return nil, err
 	}
-	if i := firstReplacement(s.Algorithm); i >= 0 {
-		needed = slices.Sorted(slices.Values(append(needed, on[i])))
-		s.Algorithm = slices.Delete(s.Algorithm, i, i+1)
-	}
 	// without all marks, the list of other statements would falsely look complete
 	told := len(marks) == len(s.Corrections)
 	if told && withOthers {
