@@ -30,7 +30,7 @@ type vault struct {
 	mu    sync.Mutex
 	kept  map[digest.Digest][]byte
 	errs  []error
-	parts *parts // nil for an older gateway, which knows only Put
+	parts *parts // nil for a gateway without temporary space, which accepts only Put
 }
 
 func newVault() *vault {

@@ -133,7 +133,7 @@ func (s *sender) askPlace(
 	ctx context.Context, client ingestv1.IngestServiceClient, head *ingestv1.GetHeadResponse, endpoint string,
 ) bool {
 	m := s.meter
-	if head.GetPlace() == nil { // an older gateway reports no position; the ledger will check each sample
+	if head.GetPlace() == nil { // the caller may not read this meter's position; the ledger will check each sample
 		m.recording.Lock()
 		defer m.recording.Unlock()
 		m.asked = true

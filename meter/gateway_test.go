@@ -16,7 +16,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
+	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/core/signature"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
@@ -39,12 +41,12 @@ type gateway struct {
 	head   func() (*ingestv1.GetHeadResponse, error)
 	place  func(*ingestv1.GetHeadRequest) (*ingestv1.MeterPlace, error)
 	clock  func() time.Time // the ledger's
-	older  bool             // a build that knows no places
+	secret bool             // the caller may not read the meter's position
 	vault  *vault           // of evidence
 	admit  func() error     // judges each stream; nil admits all
 	asked  atomic.Int32     // for the network, which it does not know without network
 
-	network func() (*ingestv1.GetNetworkResponse, error)
+	network func() (*ingestv1.GetNetworkResponse, error) // returns the whole history
 
 	mu   sync.Mutex
 	seen map[uint64]int // requests by counter
@@ -121,7 +123,7 @@ func pendingAnswer(r *ingestv1.SubmitRequest) *ingestv1.SubmitResponse {
 
 func (g *gateway) GetHead(_ context.Context, r *ingestv1.GetHeadRequest) (*ingestv1.GetHeadResponse, error) {
 	head, err := g.head()
-	if err != nil || g.older || r.GetMeterId() == "" {
+	if err != nil || g.secret || r.GetMeterId() == "" {
 		return head, err
 	}
 	if head.Place, err = g.place(r); err != nil || g.clock == nil {
@@ -131,13 +133,24 @@ func (g *gateway) GetHead(_ context.Context, r *ingestv1.GetHeadRequest) (*inges
 	return head, err
 }
 
-func (g *gateway) GetNetwork(ctx context.Context,
+func (g *gateway) GetNetwork(_ context.Context,
 	r *ingestv1.GetNetworkRequest) (*ingestv1.GetNetworkResponse, error) {
 	g.asked.Add(1)
-	if g.network != nil {
-		return g.network()
+	if g.network == nil {
+		return nil, status.Error(codes.Unavailable, "the network is unknown")
 	}
-	return g.UnimplementedIngestServiceServer.GetNetwork(ctx, r)
+	response, err := g.network()
+	if err != nil {
+		return nil, err
+	}
+	history, err := governance.Parse(response.GetConfigurations())
+	if err != nil {
+		return nil, err
+	}
+	known := min(max(int(r.GetFromSequence())-1, 0), len(history.Configurations))
+	history.Configurations = history.Configurations[known:]
+	part, err := proto.Marshal(history)
+	return &ingestv1.GetNetworkResponse{Configurations: part, FromSequence: r.GetFromSequence()}, err
 }
 
 func (g *gateway) SubmitHeartbeat(_ context.Context,

@@ -7,9 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/lacre-metrology/lacre/core/digest"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
@@ -55,7 +52,7 @@ func (i *idler) rest(ctx context.Context, proof []byte) bool {
 	return false
 }
 
-// listen calls AwaitChange until ctx ends or the gateway turns out not to support the call.
+// listen calls AwaitChange until ctx ends.
 func (i *idler) listen(ctx context.Context) {
 	request := &ingestv1.AwaitChangeRequest{MeterId: i.sender.meter.config.MeterID}
 	for failures := 0; ; {
@@ -65,9 +62,6 @@ func (i *idler) listen(ctx context.Context) {
 		if wasLive := i.live.Swap(err == nil); wasLive && err != nil ||
 			err == nil && !bytes.Equal(response.GetVersion(), request.GetVersion()) {
 			signal(i.changed)
-		}
-		if status.Code(err) == codes.Unimplemented {
-			return
 		}
 		if failures++; err == nil {
 			failures, request.Version = 0, response.GetVersion()

@@ -285,10 +285,10 @@ type parts struct {
 	stopped  chan struct{} // capacity 1
 }
 
-func (v *vault) PutPart(ctx context.Context, r *evidencev1.PutPartRequest) (*evidencev1.PutPartResponse, error) {
+func (v *vault) PutPart(_ context.Context, r *evidencev1.PutPartRequest) (*evidencev1.PutPartResponse, error) {
 	p := v.parts
 	if p == nil {
-		return v.UnimplementedEvidenceServiceServer.PutPart(ctx, r)
+		return nil, status.Error(codes.Internal, "no temporary space")
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -357,7 +357,7 @@ func (a announcing) AwaitChange(ctx context.Context, _ *ingestv1.AwaitChangeRequ
 	select {
 	case v := <-a.versions:
 		if v == nil {
-			return nil, status.Error(codes.Unimplemented, "an older gateway")
+			return nil, status.Error(codes.Unavailable, "the gateway is overloaded")
 		}
 		return &ingestv1.AwaitChangeResponse{Version: v}, nil
 	case <-ctx.Done():
@@ -382,10 +382,11 @@ func TestAnIdleMeterRests(t *testing.T) {
 		must(t, err)
 		learn := func() { m.network.admin = digest.Digest(header.GetAdmin()) }
 		idle := newIdler(s, g)
+		ctx, cancel := context.WithCancel(t.Context())
 		rests := func(when string, want time.Duration) {
 			t.Helper()
 			begun := time.Now()
-			idle.rest(t.Context(), head.Text())
+			idle.rest(ctx, head.Text())
 			if got := time.Since(begun); got != want {
 				t.Errorf("%s: it rests for %v, want %v", when, got, want)
 			}
@@ -409,6 +410,7 @@ func TestAnIdleMeterRests(t *testing.T) {
 		rests("until announcements end", time.Minute)
 		learn()
 		rests("without announcements", 0)
+		cancel()
 		idle.running.Wait()
 	})
 }

@@ -278,10 +278,10 @@ func (n *network) ask(ctx context.Context, client ingestv1.IngestServiceClient, 
 	told, broken := n.known.hear(ctx, client)
 	n.asked = time.Now()
 	defer func() { n.failed.Store(new(cmp.Or(err, broken))) }()
-	switch code := status.Code(broken); {
+	switch {
 	case errors.Is(broken, errParts):
 		return broken
-	case code == codes.Unimplemented, code == codes.ResourceExhausted && reason.Of(broken) == "": // message too big
+	case status.Code(broken) == codes.ResourceExhausted && reason.Of(broken) == "": // message too big
 		return fmt.Errorf("%w: %w", errUnable, broken)
 	case broken != nil && len(told.Configurations) == 0:
 		return nil // a failing gateway is asked again later
@@ -316,8 +316,7 @@ func (n *network) failure() error {
 	return nil
 }
 
-// errUnable means that retrying is pointless: the gateway is too old to support the call, or the answer is too
-// large.
+// errUnable means that retrying is pointless, because the answer is too large.
 var errUnable = errors.New("the gateway cannot report network changes")
 
 // hear fetches from a gateway, in parts, everything that the meter does not know yet. On error it also returns the
@@ -331,9 +330,7 @@ func (f networkFile) hear(ctx context.Context, client ingestv1.IngestServiceClie
 		if err != nil {
 			return told, err
 		}
-		if part := response.GetConfigurations(); response.GetFromSequence() == 0 {
-			told.Configurations = part // the whole history: the gateway is too old to send parts
-		} else if len(part) > 0 {
+		if part := response.GetConfigurations(); len(part) > 0 {
 			history = append(history, part...)
 			told.Configurations = history
 		}

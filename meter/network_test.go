@@ -241,11 +241,14 @@ func TestAnUpdateOfTheTrustBundleIsNotUndone(t *testing.T) {
 	}
 }
 
-// A gateway that does not know the question is asked once in a session, however often the
+// A gateway whose answer is too large is asked once in a session, however often the
 // meter sees that its trust bundle is old.
-func TestAnOlderGatewayIsAskedOnceForTheNetwork(t *testing.T) {
+func TestATooLargeNetworkIsRequestedOnce(t *testing.T) {
 	n := newNotary(t)
 	g := startGateway(t, n)
+	g.network = func() (*ingestv1.GetNetworkResponse, error) {
+		return nil, status.Error(codes.ResourceExhausted, "the message is too large")
+	}
 	var heads atomic.Int32
 	enough := make(chan struct{})
 	g.head = func() (*ingestv1.GetHeadResponse, error) {

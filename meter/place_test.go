@@ -257,11 +257,11 @@ func TestPlaceTakesTheNewestThatVerifies(t *testing.T) {
 	}
 }
 
-// An older gateway does not know the question: all is as it was with it.
-func TestOlderGatewaySaysNothingOfPlaces(t *testing.T) {
+// A meter sends its samples even if its TLS key may not read its position.
+func TestAMeterSendsWithoutItsPosition(t *testing.T) {
 	n := newNotary(t)
 	g := startGateway(t, n)
-	g.older = true
+	g.secret = true
 	m := openMeter(t, configOf(t, n, g))
 	recordAll(t, m, 3)
 	_, err := m.Record(t.Context(), at(networkTime.Add(time.Hour))) // nobody says that it is early

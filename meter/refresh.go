@@ -20,9 +20,6 @@ func (r *Registration) Refresh(ctx context.Context, ledger ledgerv1.LedgerServic
 		return false, err
 	}
 	now := answer.GetCurrent()
-	if now == nil { // the replica runs an earlier release
-		return false, nil
-	}
 	next := *r
 	next.Channels, next.SampleRateMillihertz = now.GetChannels(), now.GetSampleRateMillihertz()
 	if next.Module, err = digest.FromBytes(now.GetAlgorithm()); err != nil {

@@ -48,8 +48,8 @@ func TestRefreshFollowsTheLedger(t *testing.T) {
 	})
 	replica := &ledger{stated: stated}
 	r := &meter.Registration{MeterID: "meter-1", Channels: 2, SampleRateMillihertz: 2_000_000, SpacingMillimetres: 2000}
-	if changed, err := r.Refresh(t.Context(), replica); changed || err != nil {
-		t.Errorf("a replica of an earlier release: %v, %v", changed, err)
+	if changed, err := r.Refresh(t.Context(), replica); changed || err == nil {
+		t.Errorf("an answer without the registration: %v, %v", changed, err)
 	}
 	replica.current = &ledgerv1.ListedMeter{Algorithm: n.Algorithm.Bytes(), Channels: 2, SampleRateMillihertz: 1_000_000,
 		Parameters: []*ledgerv1.MeasuredValue{{Name: "channel_spacing", Unit: "um", Number: 2_500_000}, {Number: 250}}}

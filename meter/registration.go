@@ -20,9 +20,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/status"
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -155,9 +153,9 @@ func verifierKey(signer crypto.Signer) (signature.Key, error) {
 func (l *lookup) ask(ctx context.Context, endpoint string) (*Registration, error) {
 	request := &ingestv1.GetRegistrationRequest{MeterId: l.meterID, AtUnixNano: time.Now().UnixNano()}
 	answer, err := l.fetch(ctx, endpoint, request)
-	if status.Code(err) == codes.Unimplemented || reason.Of(err) == reason.UnsupportedVersion {
-		return nil, fmt.Errorf("gateway %s cannot prove registrations (%w): upgrade the network, or copy the %s that "+
-			"\"lacre meter register\" wrote", endpoint, err, RegistrationFile)
+	if reason.Of(err) == reason.UnsupportedVersion {
+		return nil, fmt.Errorf("gateway %s cannot prove registrations (%w): raise the record version, or copy the %s "+
+			"that \"lacre meter register\" wrote", endpoint, err, RegistrationFile)
 	}
 	if err != nil {
 		return nil, &GatewayError{Endpoint: endpoint, Err: err}

@@ -18,12 +18,14 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	ingestv1 "github.com/lacre-metrology/lacre/gen/lacre/ingest/v1"
 	"github.com/lacre-metrology/lacre/platform/identity"
+	"github.com/lacre-metrology/lacre/platform/rpcerror"
 )
 
 // registrar is a gateway that gives a prepared answer, and a meter's directory that has only keys.
@@ -31,7 +33,7 @@ type registrar struct {
 	ingestv1.UnimplementedIngestServiceServer
 	t       *testing.T
 	ledger  *receipttest.Network
-	answer  atomic.Pointer[ingestv1.GetRegistrationResponse] // nil for a gateway of an earlier release
+	answer  atomic.Pointer[ingestv1.GetRegistrationResponse] // nil below record version 5
 	gateway Gateway
 	dir     string
 	key     crypto.Signer
@@ -58,12 +60,12 @@ func newRegistrar(t *testing.T) *registrar {
 	return p
 }
 
-func (p *registrar) GetRegistration(ctx context.Context,
-	r *ingestv1.GetRegistrationRequest) (*ingestv1.GetRegistrationResponse, error) {
+func (p *registrar) GetRegistration(context.Context,
+	*ingestv1.GetRegistrationRequest) (*ingestv1.GetRegistrationResponse, error) {
 	if answer := p.answer.Load(); answer != nil {
 		return answer, nil
 	}
-	return p.UnimplementedIngestServiceServer.GetRegistration(ctx, r)
+	return nil, rpcerror.ToStatus(reason.New(reason.UnsupportedVersion, "the ledger has no register"))
 }
 
 func (p *registrar) register(id string, key crypto.Signer, tls identity.SPKI) {

@@ -10,9 +10,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/status"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/reason"
@@ -158,7 +156,7 @@ func (s *sender) session(running context.Context, endpoint string) (useful bool,
 	}
 	s.connected(endpoint)
 	asking := make(queryLock, 1) // guards unsupported
-	unsupported := false         // see errUnable; reset for each session, because the gateway may have been upgraded
+	unsupported := false         // see errUnable
 	changed := func(admin digest.Digest, old bool) {
 		asking.Lock()
 		defer asking.Unlock()
@@ -169,7 +167,7 @@ func (s *sender) session(running context.Context, endpoint string) (useful bool,
 		defer done()
 		err := s.meter.network.ask(call, client, gateway.Load(), admin, old)
 		unsupported = errors.Is(err, errUnable)
-		if err != nil && status.Code(err) != codes.Unimplemented {
+		if err != nil {
 			s.meter.alarm(Alarm{Kind: AlarmBadHead, Endpoint: endpoint, Err: err})
 		}
 	}

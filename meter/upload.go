@@ -52,9 +52,7 @@ func (u *uploader) send(ctx context.Context, piece digest.Digest) (err error) {
 	}
 	announced := &evidencev1.Piece{Digest: piece.Bytes(), Size: uint64(info.Size())}
 	err = u.sendParts(ctx, announced, f)
-	// An older gateway does not support uploads in parts, and a gateway without temporary space cannot store the
-	// parts.
-	if code := status.Code(err); code == codes.Unimplemented || code == codes.Internal {
+	if status.Code(err) == codes.Internal { // a gateway without temporary space cannot store the parts
 		return u.sendWhole(ctx, announced, f)
 	}
 	return err

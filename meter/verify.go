@@ -235,7 +235,7 @@ func (v *verifier) link(meterID string, text []byte) (link outbox.Head, err erro
 	}
 	if bundle.Replaced(p.Certificate) && !signature.Verify(v.key.Kind(), v.key, signed, sig) {
 		return outbox.Head{}, fmt.Errorf("counter %d is not proven: %w, and no known key of the meter signed "+
-			"record %d; upgrade the gateway or use another", link.Counter, trust.ErrReplaced, p.Index)
+			"record %d; use another gateway", link.Counter, trust.ErrReplaced, p.Index)
 	}
 	return link, nil
 }

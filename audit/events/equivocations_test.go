@@ -7,10 +7,9 @@ import (
 	"slices"
 	"testing"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
@@ -133,12 +132,12 @@ func TestEquivocationsOutsideTheRegisterAreFound(t *testing.T) {
 	})
 	wantTracked(t, tracker, client, l, false, 1, 2)
 
-	older := connect(t, l, false, func(r *ledgertest.Replica) {
+	denying := connect(t, l, false, func(r *ledgertest.Replica) {
 		r.OnRegisterProof = func(*ledgerv1.GetRegisterProofRequest, *ledgerv1.GetRegisterProofResponse) error {
-			return status.Error(codes.Unimplemented, "unknown method")
+			return reason.New(reason.UnsupportedVersion, "the block does not commit to the register")
 		}
 	})
-	wantTracked(t, new(objections.Tracker), older, l, true, 1, 2)
+	wantTracked(t, new(objections.Tracker), denying, l, true, 1, 2)
 }
 
 func TestARecoveryDropsAnEquivocationWithItsBlock(t *testing.T) {

@@ -27,8 +27,8 @@ const (
 // can be missing or changed. A caller who may not read measurements gets a list that is marked Unverified: it is
 // complete too, but the content of an event with signed samples is only what the replica reports.
 //
-// The error is follower.ErrNoRegister below record version 5 and from replicas of earlier builds. It wraps
-// history.ErrRefuted if the replica does not serve the certified ledger.
+// The error is follower.ErrNoRegister below record version 5. It wraps history.ErrRefuted if the replica does not
+// serve the certified ledger.
 func Proven(ctx context.Context, client ledgerv1.LedgerServiceClient, o Options) (*List, error) {
 	seen := o.chronicle()
 	ledger, err := history.Replica{Client: client}.Prove(ctx, o.Trust, seen)

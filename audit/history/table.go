@@ -4,9 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
@@ -33,7 +30,7 @@ func TableFile(ctx context.Context, client ledgerv1.LedgerServiceClient, bundle 
 		ProofOnly: true,
 	})
 	switch {
-	case status.Code(err) == codes.Unimplemented, reason.Of(rpcerror.FromStatus(err)) == reason.UnsupportedVersion:
+	case reason.Of(rpcerror.FromStatus(err)) == reason.UnsupportedVersion:
 		return nil, nil
 	case err != nil:
 		return nil, fmt.Errorf("fetch the corrected national table %s: %w", id, err)

@@ -29,9 +29,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/lacre-metrology/lacre/audit/internal/canaries"
 	"github.com/lacre-metrology/lacre/audit/internal/scanned"
 	"github.com/lacre-metrology/lacre/core/notation"
@@ -108,10 +105,6 @@ func (e *RowError) Error() string {
 	return fmt.Sprintf("the measurement with counter %d is %s: %s", e.Counter, e.Verdict, e.Why)
 }
 
-// ErrEarlier indicates that a replica's build lacks ListMeasuredValues.
-var ErrEarlier = errors.New("the replica runs an earlier release, which cannot list measured values: ask another " +
-	"replica")
-
 // pageSize limits the size of a page and the time to verify it.
 const pageSize = 500
 
@@ -181,9 +174,6 @@ func (r *Reader) span(ctx context.Context, wanted Span, newest uint64, figures *
 		PageSize: pageSize, WithReceipts: true}
 	for {
 		page, err := r.client.ListMeasuredValues(ctx, request)
-		if status.Code(err) == codes.Unimplemented {
-			err = ErrEarlier
-		}
 		if err != nil {
 			yield(nil, err)
 			return false

@@ -319,10 +319,6 @@ func TestEmptySpansAndUnknownMetersAreExplained(t *testing.T) {
 		none.First == "" || none.First >= none.Last {
 		t.Errorf("an empty span: %v", err)
 	}
-	if _, err := read(t, measurements.New(earlier{r}, measurements.Options{Trust: r.N.Trust(),
-		Meter: "m-1"})); !errors.Is(err, measurements.ErrEarlier) {
-		t.Errorf("a replica without the method: %v", err)
-	}
 	for _, meter := range []string{"m-3", "M-1"} {
 		reader = r.reader(measurements.Options{Meter: meter})
 		_, err := read(t, reader)

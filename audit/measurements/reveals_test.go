@@ -22,8 +22,8 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
-// hider is a replica whose bundles have no reveal. It proves the register with prover, or claims to be an earlier
-// build if prover is nil.
+// hider is a replica whose bundles have no reveal. It proves the register with prover, or claims that there is
+// none if prover is nil.
 type hider struct {
 	*measurementstest.Replica
 	prover *periodtest.Replica
@@ -104,9 +104,9 @@ func TestS11_AReplicaCannotHideAReveal(t *testing.T) {
 		version uint32
 		proves  bool
 	}{
-		"it proves the register":           {state.RegisterSince, true},
-		"it claims to be an earlier build": {state.RegisterSince, false},
-		"the ledger has no register":       {state.RegisterSince - 1, false},
+		"it proves the register":     {state.RegisterSince, true},
+		"it denies the register":     {state.RegisterSince, false},
+		"the ledger has no register": {state.RegisterSince - 1, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newHider(t, c.version)

@@ -25,8 +25,7 @@ func RegisterName(file string) string { return strings.TrimSuffix(file, Standing
 // TableName is like RegisterName for the table file, which proves the national table that a correction names.
 func TableName(file string) string { return strings.TrimSuffix(file, StandingSuffix) + ".table" }
 
-// ErrNoStanding indicates that a bundle has no later statements about its measurement, because an older replica made
-// the bundle.
+// ErrNoStanding indicates that a bundle has no later statements about its measurement.
 var ErrNoStanding = errors.New("the bundle has no later statements about the measurement")
 
 // Standing returns the content of the standing file for a bundle.

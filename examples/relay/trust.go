@@ -12,7 +12,7 @@ import (
 const stateDir = "relay"
 
 // follow extends the trust bundle if a head shows that the network has changed. A failure matters only if the head
-// does not verify, because an older gateway cannot report changes.
+// does not verify.
 func (n *network) follow(ctx context.Context, head []byte) error {
 	followErr := n.verifier.Follow(ctx, n.gateway, head)
 	if _, err := n.verifier.Head(head); err != nil {

@@ -36,9 +36,13 @@ type changing struct {
 	history recordv1.ConfigurationHistory
 }
 
-func (c *changing) GetNetwork(context.Context, *ingestv1.GetNetworkRequest,
-	...grpc.CallOption) (*ingestv1.GetNetworkResponse, error) {
-	return &ingestv1.GetNetworkResponse{Configurations: must(governance.Encode(&c.history))}, nil
+func (c *changing) GetNetwork(_ context.Context, request *ingestv1.GetNetworkRequest,
+	_ ...grpc.CallOption) (*ingestv1.GetNetworkResponse, error) {
+	response := &ingestv1.GetNetworkResponse{FromSequence: request.GetFromSequence()}
+	if rest := c.history.Configurations[request.GetFromSequence()-1:]; len(rest) > 0 {
+		response.Configurations = must(governance.Encode(&recordv1.ConfigurationHistory{Configurations: rest}))
+	}
+	return response, nil
 }
 
 // publish adds a configuration to the history, and serves a further block by the newest replica.

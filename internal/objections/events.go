@@ -104,7 +104,7 @@ func (r *eventReader) readWithheld(ctx context.Context) error {
 func (r *eventReader) readRegistered(ctx context.Context) error {
 	keys := state.KeyRange{From: state.EventKey(r.size), Until: state.EventKey(r.tree.Head.Size)}
 	register, err := r.prove(ctx, keys)
-	if isUnsupported(err) {
+	if reason.Of(err) == reason.UnsupportedVersion {
 		r.noRegister = true
 		return nil
 	}
@@ -257,7 +257,7 @@ func (r *eventReader) readListed(ctx context.Context) error {
 	request := new(ledgerv1.ListEventsRequest)
 	for {
 		page, err := r.client.ListEvents(ctx, request)
-		if isUnsupported(err) && r.noRegister {
+		if status.Code(err) == codes.Unimplemented && r.noRegister { // a stopped ledger lists no events
 			return nil
 		}
 		if err != nil {
@@ -308,11 +308,6 @@ func (r *eventReader) takeListed(ctx context.Context, listed *ledgerv1.ListedEve
 func reportOf(encoded []byte) (*recordv1.EventReport, error) {
 	report := new(recordv1.EventReport)
 	return report, record.Decode(encoded, record.MaxBytes, report)
-}
-
-// isUnsupported reports whether a call failed because of the replica's build or the block's record version.
-func isUnsupported(err error) bool {
-	return status.Code(err) == codes.Unimplemented || reason.Of(err) == reason.UnsupportedVersion
 }
 
 // refuted returns the error for an answer that does not verify.

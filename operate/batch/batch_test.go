@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -118,18 +116,14 @@ type ledger struct {
 	late   string           // is refused only when it is submitted
 	taken  []string
 
-	earlier bool  // it does not know SubmitStatements
-	busy    int   // so many calls are answered with OVERLOADED
-	calls   []int // how many statements each call of SubmitStatements submitted
+	busy  int   // so many calls are answered with OVERLOADED
+	calls []int // how many statements each call of SubmitStatements submitted
 }
 
 func (l *ledger) SubmitStatements(ctx context.Context, r *approvalv1.SubmitStatementsRequest, _ ...grpc.CallOption) (
 	*approvalv1.SubmitStatementsResponse, error) {
 	if !r.GetDryRun() {
 		l.calls = append(l.calls, len(r.GetEnvelopes()))
-	}
-	if l.earlier {
-		return nil, status.Error(codes.Unimplemented, "unknown method")
 	}
 	if l.busy > 0 {
 		l.busy--
@@ -198,10 +192,10 @@ func TestNothingIsSubmittedIfAnythingWouldBeRefused(t *testing.T) {
 
 func TestAnInterruptedBatchContinues(t *testing.T) {
 	b := signedSuspensions(t, "a", "b", "c")
-	l := &ledger{late: "b", earlier: true}
+	l := &ledger{late: "b"}
 	if _, err := b.Submit(t.Context(), l); err == nil ||
-		!strings.Contains(err.Error(), "1 of 3 statements are on the ledger, 1 refused and 1 not submitted") ||
-		!slices.Equal(l.taken, []string{"a"}) {
+		!strings.Contains(err.Error(), "2 of 3 statements are on the ledger, 1 refused and 0 not submitted") ||
+		!slices.Equal(l.taken, []string{"a", "c"}) {
 		t.Fatalf("%v; on the ledger: %v", err, l.taken)
 	}
 	l.late = ""
@@ -211,7 +205,7 @@ func TestAnInterruptedBatchContinues(t *testing.T) {
 	}
 	l.refuse = nil
 	placed, err := b.Submit(t.Context(), l)
-	if err != nil || len(placed) != 3 || fmt.Sprint(l.taken) != "[a b c]" || placed[0].Index != 1 {
+	if err != nil || len(placed) != 3 || fmt.Sprint(l.taken) != "[a c b]" || placed[0].Index != 1 {
 		t.Errorf("%v, %v; on the ledger: %v", placed, err, l.taken)
 	}
 }

@@ -8,9 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
@@ -92,7 +89,7 @@ func (b Batch) Check(ctx context.Context, client approvalv1.ApprovalServiceClien
 
 // Submit checks all statements, and then submits them in order, up to 1,000 in a block. It stops after a block in
 // which one is refused. A statement that is already on the ledger is reported with its place, so calling Submit again
-// resumes an interrupted batch. An approval service or ledger that predates batches gets one statement at a time.
+// resumes an interrupted batch.
 func (b Batch) Submit(ctx context.Context, client approvalv1.ApprovalServiceClient) ([]Placed, error) {
 	return b.Resume(ctx, client, nil, false)
 }
@@ -156,7 +153,6 @@ func (b Batch) each(ctx context.Context, client approvalv1.ApprovalServiceClient
 type sender struct {
 	client approvalv1.ApprovalServiceClient
 	dryRun bool
-	singly bool // the service or the ledger predates SubmitStatements
 }
 
 // send submits as many statements from the start of b as fit into one call, and returns an outcome for each of them.
@@ -187,38 +183,16 @@ func temporary(err error) bool {
 }
 
 func (s *sender) call(ctx context.Context, b Batch) (*approvalv1.SubmitStatementsResponse, error) {
-	if s.singly {
-		return s.callSingly(ctx, b[0])
-	}
 	envelopes, err := b.firstCall()
 	if err != nil {
 		return nil, err
 	}
 	response, err := s.client.SubmitStatements(ctx,
 		&approvalv1.SubmitStatementsRequest{Envelopes: envelopes, DryRun: s.dryRun})
-	if s.singly = status.Code(err) == codes.Unimplemented; s.singly {
-		return s.callSingly(ctx, b[0])
-	}
 	if have := len(response.GetOutcomes()); err == nil && have != len(envelopes) {
 		return nil, fmt.Errorf("the approval service returned %d outcomes for %d statements", have, len(envelopes))
 	}
 	return response, err
-}
-
-func (s *sender) callSingly(ctx context.Context, e *envelope.Envelope) (*approvalv1.SubmitStatementsResponse, error) {
-	file, err := e.Encode()
-	if err != nil {
-		return nil, err
-	}
-	response, err := s.client.SubmitStatement(ctx, &approvalv1.SubmitStatementRequest{Envelope: file, DryRun: s.dryRun})
-	o := &approvalv1.StatementOutcome{Index: response.GetIndex()}
-	if refusal := (*reason.Error)(nil); errors.As(err, &refusal) && !temporary(err) {
-		o.Reason, o.Detail = string(refusal.Reason), refusal.Detail
-	} else if err != nil {
-		return nil, err
-	}
-	return &approvalv1.SubmitStatementsResponse{Outcomes: []*approvalv1.StatementOutcome{o},
-		CertifiedHeight: response.GetCertifiedHeight()}, nil
 }
 
 // firstCall encodes the statements that fit into the first call. A configuration is always sent by itself

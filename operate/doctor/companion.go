@@ -141,13 +141,13 @@ func (x *examination) progress(ctx context.Context, n *node, snapshot *follower.
 	if err != nil {
 		return Fail, err.Error()
 	}
-	connected, counted := gauge(metrics, "lacre_follower_connected_replicas") // older releases lack it
+	connected, _ := gauge(metrics, "lacre_follower_connected_replicas")
 	blocks, _ := gauge(metrics, "lacre_follower_blocks")
 	why := cmp.Or(strings.Join(ready.Why, "; "), "ledger")
 	switch {
-	case snapshot != nil && counted && connected == 0:
+	case snapshot != nil && connected == 0:
 		return Fail, "it reaches no replica"
-	case !ready.Ready && (snapshot == nil || isExpectedWait(metrics, ready.Why)):
+	case !ready.Ready && (snapshot == nil || isExpectedWait(metrics)):
 		return Warn, "not ready: " + why
 	case !ready.Ready:
 		return Fail, "not ready: " + why
@@ -161,24 +161,9 @@ func (x *examination) progress(ctx context.Context, n *node, snapshot *follower.
 }
 
 // isExpectedWait reports whether a companion that is not ready is a working mirror.
-func isExpectedWait(metrics []byte, reasons []string) bool {
-	if waiting, found := gauge(metrics, "lacre_mirror_waiting"); found {
-		return waiting == 1
-	}
-
-	// Mirrors of release 0.5.0 and earlier lack the gauge, and their wording cannot change.
-	expected := false
-	for _, why := range reasons {
-		switch {
-		case strings.HasPrefix(why, "catching up: "),
-			why == "database: the measurements are being assessed again after a migration",
-			strings.HasPrefix(why, "database: ") && strings.Contains(why, "another lacre-mirror writes"):
-			expected = true
-		case why != "the ledger has not been read yet": // a standby reports this too
-			return false
-		}
-	}
-	return expected
+func isExpectedWait(metrics []byte) bool {
+	waiting, _ := gauge(metrics, "lacre_mirror_waiting")
+	return waiting == 1
 }
 
 // gauge returns the value of a metric without labels, from an answer at /metrics.

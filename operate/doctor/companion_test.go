@@ -51,7 +51,6 @@ func TestAStrandedCompanionIsUnsound(t *testing.T) {
 		t.Fatal(err)
 	}
 	const many = 1 << 20
-	const migrating = "database: the measurements are being assessed again after a migration"
 	for _, c := range []struct {
 		found string
 		port  *adminPort
@@ -62,9 +61,7 @@ func TestAStrandedCompanionIsUnsound(t *testing.T) {
 		{"does not keep up", &adminPort{connected: 1}, doctor.Fail},
 		{"reaches no replica", &adminPort{blocks: many}, doctor.Fail},
 		{"PERMISSION_DENIED", &adminPort{why: "ledger: PERMISSION_DENIED", blocks: many, connected: 1}, doctor.Fail},
-		{"catching up", &adminPort{why: "catching up: 2m behind", blocks: many, connected: 1}, doctor.Warn},
-		{"a bad proof", &adminPort{why: migrating + "; ledger: a bad proof", connected: 1}, doctor.Fail},
-		{"new words", &adminPort{why: "new words", metrics: "lacre_mirror_waiting 1\n", connected: 1}, doctor.Warn},
+		{"catching up", &adminPort{why: "catching up", metrics: "lacre_mirror_waiting 1\n", connected: 1}, doctor.Warn},
 		{"catching up: a fault", &adminPort{why: "catching up: a fault", metrics: "lacre_mirror_waiting 0\n",
 			connected: 1}, doctor.Fail},
 	} {

@@ -136,8 +136,7 @@ func (x *examination) serviceObstacle(c *contact, local *node) *obstacle {
 	var o *obstacle
 	switch {
 	case c.head.isDropped(x.history):
-		o = certainObstacle("follows blocks that a recovery has dropped",
-			x.readLog(c)+"; if it runs release 0.5.0 or earlier, upgrade it")
+		o = certainObstacle("follows blocks that a recovery has dropped", x.readLog(c))
 		o.check = "consistency"
 		o.level = Fail
 		return o

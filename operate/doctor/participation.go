@@ -111,18 +111,9 @@ func (r reports) standsStill() bool {
 	return 2*still > len(r.by)
 }
 
-// electing reports whether the absence of a leader may be an ordinary leader change. A replica that reports
-// participation also reports a stall once it has had no leader for too long.
-func (r reports) electing() bool {
-	for _, status := range r.by {
-		for _, c := range status.GetCosigners() {
-			if c.GetParticipation() != ledgerv1.Participation_PARTICIPATION_UNSPECIFIED && !r.standsStill() {
-				return true
-			}
-		}
-	}
-	return false
-}
+// electing reports whether the absence of a leader may be an ordinary leader change. A replica reports a stall once
+// it has had no leader for too long.
+func (r reports) electing() bool { return len(r.by) > 0 && !r.standsStill() }
 
 // testimony evaluates what one replica (the witness) reports about another. It returns either that the witness vouches
 // for the other replica, or the witness's objection. A witness may do neither.
@@ -151,7 +142,8 @@ func (r reports) testimony(witness, id string) (vouches bool, objection string) 
 	stamp := about.GetTimestampUnix()
 	fresh := stamp > 0 && now-min(now, stamp) <= uint64(maxAge/time.Second)
 	switch p := about.GetParticipation(); {
-	case about == nil, p == ledgerv1.Participation_PARTICIPATION_UNKNOWN && !fresh:
+	case p == ledgerv1.Participation_PARTICIPATION_UNSPECIFIED,
+		p == ledgerv1.Participation_PARTICIPATION_UNKNOWN && !fresh:
 		return false, ""
 	case p == ledgerv1.Participation_PARTICIPATION_UNREACHABLE:
 		return false, "its ordering port cannot be reached"
@@ -161,14 +153,9 @@ func (r reports) testimony(witness, id string) (vouches bool, objection string) 
 		return false, "it does not cosign new blocks"
 	case !fresh, p == ledgerv1.Participation_PARTICIPATION_SILENT && !answers:
 		return false, "its cosignatures do not arrive"
-	case p == ledgerv1.Participation_PARTICIPATION_UNSPECIFIED && !answers:
-		return true, unprobed
 	}
 	return true, ""
 }
-
-// unprobed is the caveat on a report from an earlier build. Such a build knows only that a replica sends cosignatures.
-const unprobed = "it sends cosignatures, but might not be receiving anything"
 
 // judge decides whether a replica takes part in ordering and certifying. It sets Signs, Unconfirmed and Why.
 func (r reports) judge(id string) health.Replica {
@@ -176,17 +163,15 @@ func (r reports) judge(id string) health.Replica {
 	judged := health.Replica{ID: id, Answers: own != nil, SignsFrom: own.GetSignsFrom(),
 		Certified: own.GetCertifiedHeight()}
 	var against []string
-	var objection, doubt string
-	sending, vouching := 0, 0
+	var objection string
+	vouching := 0
 	for _, witness := range r.replicas {
 		if r.by[witness] == nil {
 			continue
 		}
 		switch vouches, remark := r.testimony(witness, id); {
-		case vouches && remark == "":
-			vouching++
 		case vouches:
-			sending, doubt = sending+1, remark
+			vouching++
 		case remark != "":
 			against, objection = append(against, witness), cmp.Or(objection, remark)
 		}
@@ -197,8 +182,8 @@ func (r reports) judge(id string) health.Replica {
 	switch {
 	case judged.SignsFrom > 0:
 	case len(r.replicas)-len(against) < r.quorum, // the rest cannot form a quorum
-		vouching+sending == 0,
-		own == nil && len(against) > 0 && vouching+sending <= r.maxFaulty():
+		vouching == 0,
+		own == nil && len(against) > 0 && vouching <= r.maxFaulty():
 		judged.Why = objection
 	case own.GetStandsStill() && !r.standsStill():
 		judged.Why = "it reports that it makes no progress"
@@ -209,7 +194,7 @@ func (r reports) judge(id string) health.Replica {
 		judged.Signs = true
 	default:
 		judged.Signs, judged.Unconfirmed = true, true
-		judged.Why = cmp.Or(objection, doubt, "too few replicas confirm that it takes part")
+		judged.Why = cmp.Or(objection, "too few replicas confirm that it takes part")
 	}
 	return judged
 }

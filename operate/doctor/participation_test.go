@@ -30,8 +30,7 @@ func answered(quorum uint32, rows ...string) (*recordv1.NetworkConfig, []*contac
 		'c': {ledgerv1.Participation_PARTICIPATION_CANNOT_CONNECT, now},
 		'b': {ledgerv1.Participation_PARTICIPATION_BEHIND, now},
 		'?': {ledgerv1.Participation_PARTICIPATION_UNKNOWN, 0},
-		'O': {stamp: now}, // from an earlier build
-		'o': {stamp: now - 16},
+		'0': {stamp: now}, // the report lacks the participation
 	}
 	config := &recordv1.NetworkConfig{Quorum: quorum}
 	var contacts []*contact
@@ -56,30 +55,28 @@ func TestParticipation(t *testing.T) {
 		reports reports
 		want    string // + takes part, - does not, ? unconfirmed
 	}{
-		"all are well":                      {reported(3, "++++", "++++", "++++", "++++"), "++++"},
-		"d is cut off from here only":       {reported(3, "++++", "++++", "++++", ""), "++++"},
-		"d is late":                         {reported(3, "+++l", "+++l", "+++l", "++++"), "++++"},
-		"d has just stopped":                {reported(3, "+++l", "+++l", "+++l", ""), "+++-"},
-		"d answers and sends nothing":       {reported(3, "+++s", "+++s", "+++s", "++++"), "+++-"},
-		"d receives nothing":                {reported(3, "+++u", "+++u", "+++u", ""), "+++-"},
-		"and c has stopped":                 {reported(3, "++su!", "++su!", "", ""), "++--"},
-		"and c has just stopped":            {reported(3, "++ju!", "++ju!", "", ""), "++--"},
-		"only d's ordering port is shut":    {reported(3, "+++u", "+++u", "+++u", "ccc+"), "+++-"},
-		"d repeats an old cosignature":      {reported(3, "+++b", "+++b", "+++b", "++++"), "+++-"},
-		"d makes no progress":               {reported(3, "++++", "++++", "++++", "++++!"), "+++-"},
-		"two against two":                   {reported(3, "++uu", "++uu", "uu++", "uu++"), "----"},
-		"c has just started":                {reported(3, "++++", "++++", "??+?", "++++"), "++++"},
-		"a liar vouches for the dead":       {reported(3, "++++", "++ss!", "", ""), "+---"},
-		"a liar vouches for the deaf":       {reported(3, "++++", "++us", "++++", ""), "++??"},
-		"only a liar answers":               {reported(3, "++++", "", "", ""), "????"},
-		"a liar accuses all":                {reported(3, "+uuu", "++++", "++++", "++++"), "++++"},
-		"a liar signs the future":           {reported(3, "F+++", "F+++", "F+++", "F+++"), "++++"},
-		"one of three is cut off":           {reported(2, "++u", "++u", "uu+!"), "++-"},
-		"a single replica":                  {reported(1, "+"), "+"},
-		"earlier builds":                    {reported(3, "OOOO", "OOOO", "OOOO", "OOOO"), "++++"},
-		"earlier builds, d may be deaf":     {reported(3, "OOOO", "OOOO", "OOOO", ""), "+++?"},
-		"earlier builds, d has stopped":     {reported(3, "OOOo", "OOOo", "OOOo", ""), "+++-"},
-		"two new builds see that d is deaf": {reported(3, "OOOO", "+++u", "+++u", ""), "+++-"},
+		"all are well":                     {reported(3, "++++", "++++", "++++", "++++"), "++++"},
+		"d is cut off from here only":      {reported(3, "++++", "++++", "++++", ""), "++++"},
+		"d is late":                        {reported(3, "+++l", "+++l", "+++l", "++++"), "++++"},
+		"d has just stopped":               {reported(3, "+++l", "+++l", "+++l", ""), "+++-"},
+		"d answers and sends nothing":      {reported(3, "+++s", "+++s", "+++s", "++++"), "+++-"},
+		"d receives nothing":               {reported(3, "+++u", "+++u", "+++u", ""), "+++-"},
+		"and c has stopped":                {reported(3, "++su!", "++su!", "", ""), "++--"},
+		"and c has just stopped":           {reported(3, "++ju!", "++ju!", "", ""), "++--"},
+		"only d's ordering port is shut":   {reported(3, "+++u", "+++u", "+++u", "ccc+"), "+++-"},
+		"d repeats an old cosignature":     {reported(3, "+++b", "+++b", "+++b", "++++"), "+++-"},
+		"d makes no progress":              {reported(3, "++++", "++++", "++++", "++++!"), "+++-"},
+		"two against two":                  {reported(3, "++uu", "++uu", "uu++", "uu++"), "----"},
+		"c has just started":               {reported(3, "++++", "++++", "??+?", "++++"), "++++"},
+		"a liar vouches for the dead":      {reported(3, "++++", "++ss!", "", ""), "+---"},
+		"a liar vouches for the deaf":      {reported(3, "++++", "++us", "++++", ""), "++??"},
+		"only a liar answers":              {reported(3, "++++", "", "", ""), "????"},
+		"a liar accuses all":               {reported(3, "+uuu", "++++", "++++", "++++"), "++++"},
+		"a liar signs the future":          {reported(3, "F+++", "F+++", "F+++", "F+++"), "++++"},
+		"one of three is cut off":          {reported(2, "++u", "++u", "uu+!"), "++-"},
+		"a single replica":                 {reported(1, "+"), "+"},
+		"a liar reports only cosignatures": {reported(3, "0000", "++++", "++++", ""), "++++"},
+		"only cosignatures are reported":   {reported(3, "+++0", "+++0", "+++0", ""), "+++-"},
 		"two liars of seven": {
 			reported(5, "+++++++", "+++++++", "++++sss", "++++sss", "", "", ""), "++++---"},
 	} {
@@ -130,9 +127,9 @@ func TestALiarCannotReportANewCosignatureAlone(t *testing.T) {
 	}
 }
 
-func TestOnlyNewBuildsShowThatALeaderIsChanging(t *testing.T) {
+func TestALeaderIsChangingUntilTheReplicasStandStill(t *testing.T) {
 	if !reported(3, "++++", "++++", "++++", "").electing() || reported(3, "++++", "++++!", "++++!", "").electing() ||
-		reported(3, "OOOO", "OOOO", "OOOO", "").electing() {
-		t.Error("want a leader change only while new builds do not stand still")
+		reported(3, "", "", "", "").electing() {
+		t.Error("want a leader change only while replicas answer and do not stand still")
 	}
 }

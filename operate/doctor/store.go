@@ -1,7 +1,6 @@
 package doctor
 
-// This file checks that a replica's files are still there. A replica keeps deleted files open, and one of release 0.5.0
-// or earlier continues with them until it stops.
+// This file checks that a replica's files are still there.
 
 import (
 	"cmp"

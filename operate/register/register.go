@@ -116,7 +116,7 @@ func allMeters(at time.Time) *ledgerv1.ListMetersRequest {
 }
 
 // Find is like Listed for the meters that have one of the ids or one of the verification certificates. It returns them
-// sorted by id. A replica of an earlier release may add other meters.
+// sorted by id.
 func Find(ctx context.Context, client ledgerv1.LedgerServiceClient, at time.Time,
 	ids, certificates []string) (map[string]*ledgerv1.ListedMeter, error) {
 	var requests []*ledgerv1.ListMetersRequest
@@ -147,8 +147,8 @@ func scan(ctx context.Context, client ledgerv1.LedgerServiceClient, request *led
 		}
 		for _, m := range page.GetMeters() {
 			if m.GetStanding() == "" {
-				return 0, fmt.Errorf("the replica runs an earlier release and does not report the standing of " +
-					"meters: ask another replica with --server")
+				return 0, fmt.Errorf("the replica lists meter %.64q without its standing: ask another replica with "+
+					"--server", m.GetMeterId())
 			}
 			visit(m)
 		}

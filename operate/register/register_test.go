@@ -99,7 +99,7 @@ func TestTheListHasAllPagesAndWhatTheFilterTakes(t *testing.T) {
 	}
 }
 
-func TestAnOldReplicaIsNotBelieved(t *testing.T) {
+func TestAListWithoutStandingsIsRefused(t *testing.T) {
 	replica := office()
 	replica.meters[4].Standing = ""
 	if _, err := List(t.Context(), replica, Filter{}, now); err == nil || !strings.Contains(err.Error(), "--server") {

@@ -24,7 +24,7 @@ func Count(ctx context.Context, client ledgerv1.LedgerServiceClient, ledger Ledg
 		return nil, err
 	}
 	if response.GetCounts() == nil {
-		return nil, errors.New("the replica does not count meters because it runs an earlier build")
+		return nil, errors.New("the replica's answer lacks the counts of meters")
 	}
 	c := &Counted{Ledger: ledger, Meters: map[string]int{}}
 	for _, m := range response.GetCounts().GetModules() {

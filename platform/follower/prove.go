@@ -8,8 +8,6 @@ import (
 	"slices"
 
 	"golang.org/x/sync/errgroup"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/governance"
@@ -24,8 +22,8 @@ import (
 	"github.com/lacre-metrology/lacre/platform/rpcerror"
 )
 
-// ErrNoRegister reports that a replica cannot prove the register, because the block is of a record version before 5 or
-// the replica is of an earlier build. In that case the state is available only by a replay from the genesis block.
+// ErrNoRegister reports that a replica cannot prove the register, because the block is of a record version before 5.
+// In that case the state is available only by a replay from the genesis block.
 var ErrNoRegister = errors.New("the replica has no proof of the register")
 
 // errOtherConfiguration reports that a replica's newest block and its list of configurations do not match.
@@ -36,7 +34,7 @@ func refuted(err error) error { return fmt.Errorf("%w: %w", blocks.ErrRefuted, e
 
 // noRegister wraps the error of GetRegisterProof in ErrNoRegister if the caller should fall back on a replay.
 func noRegister(err error) error {
-	if status.Code(err) == codes.Unimplemented || reason.Of(rpcerror.FromStatus(err)) == reason.UnsupportedVersion {
+	if reason.Of(rpcerror.FromStatus(err)) == reason.UnsupportedVersion {
 		return fmt.Errorf("%w: %s", ErrNoRegister, err.Error()) // drop the reason code, which would tell the user to upgrade
 	}
 	return err

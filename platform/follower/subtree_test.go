@@ -77,13 +77,13 @@ func TestSubtreesAndHashesLeadToTheSameState(t *testing.T) {
 	}
 }
 
-// A replica of an earlier build is asked the same, and is understood.
+// A request allows subtrees, but does not require them.
 func TestFollowsReplicasWithAndWithoutSubtrees(t *testing.T) {
 	l := mixed(t)
-	for _, earlier := range []bool{false, true} {
+	for _, without := range []bool{false, true} {
 		var subtrees atomic.Bool
 		f := open(t, l, l.Serve(t, "replica", func(r *ledgertest.Replica) {
-			r.Earlier = earlier
+			r.NoSubtrees = without
 			r.OnBlock = func(b *ledgerv1.StreamBlocksResponse) error {
 				if b.Leaves[0].GetSubtree() != nil {
 					subtrees.Store(true)
@@ -94,8 +94,8 @@ func TestFollowsReplicasWithAndWithoutSubtrees(t *testing.T) {
 		stop := start(t, f.Run)
 		mustSee(t, f, l)
 		stop()
-		if subtrees.Load() == earlier {
-			t.Errorf("earlier build %v, sent subtrees %v", earlier, subtrees.Load())
+		if subtrees.Load() == without {
+			t.Errorf("without subtrees %v, sent subtrees %v", without, subtrees.Load())
 		}
 	}
 }

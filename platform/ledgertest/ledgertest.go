@@ -194,7 +194,7 @@ type Replica struct {
 	Stop    func() // stops the replica immediately; also called when the test ends
 
 	Exaggerate uint64 // added to the height in GetStatus
-	Earlier    bool   // acts as an earlier build: no subtrees, and one statement at a time
+	NoSubtrees bool   // sends the hash of each leaf, although the request allows subtrees
 	Closed     bool   // refuses to show measurements
 
 	MaxProofBytes int // size at which a proof of the register stops; 0 means 1 MiB
@@ -284,9 +284,6 @@ func (r *Replica) Submit(ctx context.Context, request *ledgerv1.SubmitRequest) (
 			return nil, err
 		}
 	}
-	if r.Earlier && len(request.GetRecords()) == 0 {
-		return nil, reason.New(reason.Malformed, "0 records, want 1 to %d", 1+record.MaxClaims)
-	}
 	response, err := r.ledger.submit(request)
 	if err == nil && r.OnAnswer != nil {
 		err = r.OnAnswer(response)
@@ -364,7 +361,7 @@ func (r *Replica) block(ctx context.Context, height uint64,
 		var view *ledgerv1.StreamBlocksResponse
 		if height < uint64(len(l.certificates)) {
 			view = l.view(height, request.GetView() == ledgerv1.StreamView_STREAM_VIEW_RECORDS)
-			if request.GetSubtrees() && !r.Earlier {
+			if request.GetSubtrees() && !r.NoSubtrees {
 				l.fold(view)
 			}
 		}

@@ -51,7 +51,7 @@ func (r *Replica) ListStatements(_ context.Context,
 	if request.GetSubject() != "" && request.Height == nil {
 		return l.statementsOn(request.GetSubject(), request.GetWithMarks())
 	}
-	if request.Height == nil || r.Earlier {
+	if request.Height == nil {
 		return nil, reason.New(reason.Malformed, "this replica lists statements only up to a height")
 	}
 	p := &proofs{ledger: l, end: l.network.Store.Blocks[request.GetHeight()]}

@@ -171,14 +171,3 @@ func TestBadBatches(t *testing.T) {
 		t.Errorf("%d blocks were made", b.ledger.Height()-height)
 	}
 }
-
-func TestEarlierReplicaTakesOneStatementAtATime(t *testing.T) {
-	b := newBench(t, func(r *ledgertest.Replica) { r.Earlier = true })
-	envelopes := b.registrations(2)
-	if _, err := b.submitAll(false, envelopes...); status.Code(err) != codes.Unimplemented {
-		t.Errorf("got %v, want Unimplemented", err)
-	}
-	if _, err := b.submit(envelopes[0]); err != nil {
-		t.Error(err)
-	}
-}

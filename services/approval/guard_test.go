@@ -113,19 +113,17 @@ func TestParametersDoNotLoseADoubt(t *testing.T) {
 }
 
 func TestARepairThatWasDraftedBeforeTheDoubtIsRefused(t *testing.T) {
-	for _, earlier := range []bool{false, true} {
-		b := benchAt(t, 4, func(r *ledgertest.Replica) { r.Earlier = earlier })
-		b.record(b.make(approve))
-		registration := b.make(meter("road"))
-		b.record(registration)
-		drafted := b.parameters("road", statetest.Body(), repair)
-		b.ledger.Do(func(n *statetest.Network) { n.NowUnix += 60 })
-		b.record(b.doubt(registration, statetest.Body()))
-		if _, err := b.submit(drafted); reason.Of(err) != reason.EndsDoubt {
-			t.Errorf("replica of an earlier release %v: %v", earlier, err)
-		}
-		b.record(b.parameters("road", statetest.Body(), repair))
+	b := benchAt(t, 4)
+	b.record(b.make(approve))
+	registration := b.make(meter("road"))
+	b.record(registration)
+	drafted := b.parameters("road", statetest.Body(), repair)
+	b.ledger.Do(func(n *statetest.Network) { n.NowUnix += 60 })
+	b.record(b.doubt(registration, statetest.Body()))
+	if _, err := b.submit(drafted); reason.Of(err) != reason.EndsDoubt {
+		t.Errorf("got %v, want %s", err, reason.EndsDoubt)
 	}
+	b.record(b.parameters("road", statetest.Body(), repair))
 }
 
 func TestACorrectionDoesNotRestoreDoubtedValues(t *testing.T) {

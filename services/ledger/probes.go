@@ -28,7 +28,7 @@ const (
 
 // probes tests the connections between the ordering ports of this replica and each peer, in both directions.
 // Cosignatures do not show that: a replica that receives nothing still sends them. A probe is an empty connection,
-// which both engines and all earlier builds accept and close. The zero value reports no problems.
+// which both engines accept and close. The zero value reports no problems.
 type probes struct {
 	mu    sync.Mutex
 	peers map[string]probed

@@ -15,8 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/grpc/codes"
-
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -26,7 +24,6 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
 	"github.com/lacre-metrology/lacre/internal/testing/testtier"
-	"github.com/lacre-metrology/lacre/platform/rpcerror"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
 	"github.com/lacre-metrology/lacre/services/ledger/backup"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
@@ -192,7 +189,7 @@ func testC2_ReplicaSignsFromASnapshotAndThenFetchesTheHistory(t *testing.T) {
 			<-grown
 			return honest()
 		}
-		return nil, &rpcerror.Error{Code: codes.Unimplemented}
+		return nil, reason.New(reason.UnsupportedVersion, "no snapshots")
 	}})
 	c.start(added.ID)
 	c.until("a peer offers a snapshot", func() bool {
@@ -549,7 +546,6 @@ func TestJoiningFallsBackToAFullReplay(t *testing.T) {
 	}{
 		"record version 4": {version: 4},
 		"one peer of four": {version: state.RegisterSince, peers: outdated},
-		"older peers":      {version: state.RegisterSince, peers: refusing(&rpcerror.Error{Code: codes.Unimplemented})},
 		"busy peers":       {version: state.RegisterSince, peers: refusing(reason.New(reason.NotReady, "busy"))},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -34,8 +34,8 @@ import (
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
-// ErrReplay indicates that a query needs a replay from the genesis block: the network is below record version 5, the
-// replica is an earlier build, or only a replay can explain a mismatch with the trust bundle.
+// ErrReplay indicates that a query needs a replay from the genesis block: the network is below record version 5, or
+// only a replay can explain a mismatch with the trust bundle.
 var ErrReplay = errors.New("this query needs a replay of the ledger")
 
 // Ledger is a certified ledger with its register. It is a state.View of the state at Head, without counters and

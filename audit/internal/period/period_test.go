@@ -303,8 +303,9 @@ func completenessOf(o completeness.Options) question {
 func dailyFiles(from, until float64) question {
 	return func(t *testing.T, l *ledger, replica ledgerv1.LedgerServiceClient) (any, *audit.Report, error) {
 		if replica == nil {
-			earlier := periodtest.New(l.Network)
-			earlier.Earlier, replica = true, earlier
+			replayed := periodtest.New(l.Network)
+			replayed.NoRegister = true
+			replica = replayed
 		}
 		dir := t.TempDir()
 		d, err := indexer.OpenDirectory(dir, true)
@@ -444,13 +445,12 @@ func TestClosedDaysAreReadWithALimit(t *testing.T) {
 	}
 }
 
-func TestEarlierVersionsAndBuildsGiveTheSameAnswers(t *testing.T) {
+func TestEarlierVersionsGiveTheSameAnswers(t *testing.T) {
 	testtier.Integration(t)
 	testshort.Slow(t)
-	for name, version5 := range map[string]int{"raised in the period": 13, "never raised": 99, "an earlier build": 0} {
+	for name, version5 := range map[string]int{"raised in the period": 13, "never raised": 99} {
 		t.Run(name, func(t *testing.T) {
 			l := aged(t, version5)
-			l.Earlier = version5 == 0
 			for _, name := range []string{"account by site", "report on earlier days", "daily files"} {
 				compare(t, encoded(t, l, questions[name].ask, l), encoded(t, l, questions[name].ask, nil))
 			}

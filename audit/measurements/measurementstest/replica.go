@@ -214,25 +214,25 @@ func (r *Replica) blockServer() ledgerv1.LedgerServiceClient {
 	return &blockstest.Replica{Network: r.N.Network}
 }
 
-// errEarlierBuild is the answer of a replica that predates proofs of the register.
-var errEarlierBuild = status.Error(codes.Unimplemented, "unknown method")
+// errUnimplemented is the answer to the calls that this replica lacks.
+var errUnimplemented = status.Error(codes.Unimplemented, "unknown method")
 
-// GetRegisterProof implements ledgerv1.LedgerServiceClient. It always fails.
+// GetRegisterProof implements ledgerv1.LedgerServiceClient. It answers as below record version 5.
 func (r *Replica) GetRegisterProof(context.Context, *ledgerv1.GetRegisterProofRequest,
 	...grpc.CallOption) (*ledgerv1.GetRegisterProofResponse, error) {
-	return nil, errEarlierBuild
+	return nil, reason.New(reason.UnsupportedVersion, "the block does not commit to the register")
 }
 
 // ListConfigurations implements ledgerv1.LedgerServiceClient. It always fails.
 func (r *Replica) ListConfigurations(context.Context, *ledgerv1.ListConfigurationsRequest,
 	...grpc.CallOption) (*ledgerv1.ListConfigurationsResponse, error) {
-	return nil, errEarlierBuild
+	return nil, errUnimplemented
 }
 
 // ListEvents implements ledgerv1.LedgerServiceClient. It always fails.
 func (r *Replica) ListEvents(context.Context, *ledgerv1.ListEventsRequest,
 	...grpc.CallOption) (*ledgerv1.ListEventsResponse, error) {
-	return nil, errEarlierBuild
+	return nil, errUnimplemented
 }
 
 // Scales returns a replica with two scales under the table "br". m-1 has four measurements a minute apart, one of

@@ -106,7 +106,7 @@ func (m *MeterFlags) registration(ctx context.Context, id string) (*meter.Regist
 // refreshTimeout is how long a meter waits for a replica before it measures without one.
 const refreshTimeout = 3 * time.Second
 
-// refresh updates a stored registration that no gateway has confirmed, as in a network of an earlier release. If no
+// refresh updates a stored registration that no gateway has confirmed, as below record version 5. If no
 // replica responds, the file is left unchanged.
 func (m *MeterFlags) refresh(ctx context.Context, dir string, r *meter.Registration) error {
 	if n, err := m.Network(); err != nil || n == nil || m.Server != "" { // --server is a gateway here

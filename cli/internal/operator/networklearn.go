@@ -264,7 +264,7 @@ func registeredNodes(ctx context.Context, t *base.Target, f *base.TrustFlags) ([
 
 func printLesson(a *base.App, l *founding.Lesson) error {
 	if len(l.Changed) > 0 {
-		a.Say("services reload their configuration by themselves, unless they are of release 0.4.0 or earlier")
+		a.Say("services reload their configuration by themselves")
 	}
 	var b strings.Builder
 	escape.Fprintf(&b, "network  %s, %s\n", l.Book.Name, plural.Count(len(l.Book.Nodes), "node"))

@@ -61,7 +61,7 @@ func TestReadCostsItsBlocksAndOneHeader(t *testing.T) {
 	if l.Head != all[39] {
 		t.Fatalf("the head is %+v, want %+v", l.Head, all[39])
 	}
-	for _, r.Earlier = range []bool{false, true} {
+	for _, r.IgnoresLimit = range []bool{false, true} {
 		for _, view := range []ledgerv1.StreamView{blocks.Statements, blocks.Records} {
 			for from := range uint64(42) {
 				r.Sent.Store(0)
@@ -120,9 +120,6 @@ func TestSearchReadsALogarithmOfTheHeaders(t *testing.T) {
 			if got, err := l.Search(t.Context(), at); err != nil || got != uint64(want) || r.Sent.Load() > 7 {
 				t.Fatalf("block %d for %d sent (%v), want block %d", got, r.Sent.Load(), err, want)
 			}
-		}
-		if got, err := l.HeightOf(t.Context(), ref.FirstIndex); err != nil || got != ref.Height {
-			t.Fatalf("record %d is in block %d (%v), want %d", ref.FirstIndex, got, err, ref.Height)
 		}
 	}
 }

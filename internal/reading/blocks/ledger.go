@@ -284,24 +284,14 @@ func (l *Ledger) Block(ctx context.Context, height uint64) (state.BlockRef, *tlo
 	return ref, tree, err
 }
 
-// Search returns the height of the first block whose time is not before unixNano, or the height after Head.
+// Search returns the height of the first block whose time is not before unixNano, or the height after Head. Block
+// times never decrease (rule C4), so it is enough to prove the two headers on either side of the result. The other
+// headers only steer the search.
 func (l *Ledger) Search(ctx context.Context, unixNano int64) (uint64, error) {
-	return l.search(ctx, func(blockTime int64, _ uint64) bool { return blockTime >= unixNano })
-}
-
-// HeightOf returns the height of the block that has the leaf at an index, or the height after Head.
-func (l *Ledger) HeightOf(ctx context.Context, index uint64) (uint64, error) {
-	return l.search(ctx, func(_ int64, size uint64) bool { return size > index })
-}
-
-// search finds the first block that has reached a given time or tree size. Block times and tree sizes never decrease
-// (rule C4), so it is enough to prove the two headers on either side of the result. The other headers only steer the
-// search.
-func (l *Ledger) search(ctx context.Context, reached func(blockTime int64, size uint64) bool) (uint64, error) {
-	if !reached(l.Head.BlockTimeUnixNano, l.Head.Size) {
+	if l.Head.BlockTimeUnixNano < unixNano {
 		return l.Head.Height + 1, nil
 	}
-	if reached(0, 1) {
+	if unixNano <= 0 {
 		return 0, nil
 	}
 	low, high := uint64(0), l.Head.Height
@@ -311,7 +301,7 @@ func (l *Ledger) search(ctx context.Context, reached func(blockTime int64, size 
 		if err != nil {
 			return 0, err
 		}
-		if reached(h.GetBlockTimeUnixNano(), h.GetFirstIndex()+uint64(h.GetRecordCount())+1) {
+		if h.GetBlockTimeUnixNano() >= unixNano {
 			high = middle
 		} else {
 			low = middle + 1
@@ -321,12 +311,12 @@ func (l *Ledger) search(ctx context.Context, reached func(blockTime int64, size 
 	if err != nil {
 		return 0, err
 	}
-	found := reached(ref.BlockTimeUnixNano, ref.Size)
+	found := ref.BlockTimeUnixNano >= unixNano
 	if found && low > 0 {
 		if ref, _, err = l.header(ctx, ref.FirstIndex-1); err != nil {
 			return 0, err
 		}
-		found = !reached(ref.BlockTimeUnixNano, ref.Size)
+		found = ref.BlockTimeUnixNano < unixNano
 	}
 	if !found {
 		return 0, refuted("the header that it sent for block %d is not the certified one", ref.Height)

@@ -63,21 +63,15 @@ func (h Headers) Of(index uint64) (state.BlockRef, error) {
 	return h[i], nil
 }
 
-// BlockOf returns the block that contains the record at an index. It takes one round trip, or a search if the replica
-// is an earlier build.
+// BlockOf returns the block that contains the record at an index.
 func (l *Ledger) BlockOf(ctx context.Context, index uint64) (state.BlockRef, error) {
 	page, err := l.client.ListStatements(ctx, &ledgerv1.ListStatementsRequest{Height: &l.Head.Height, HeaderOf: &index})
-	if err == nil {
-		headers, err := l.Headers(page.GetHeaders())
-		if err != nil {
-			return state.BlockRef{}, err
-		}
-		return headers.Of(index)
-	}
-	height, err := l.HeightOf(ctx, index)
 	if err != nil {
 		return state.BlockRef{}, err
 	}
-	ref, _, err := l.Block(ctx, height)
-	return ref, err
+	headers, err := l.Headers(page.GetHeaders())
+	if err != nil {
+		return state.BlockRef{}, err
+	}
+	return headers.Of(index)
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
@@ -33,9 +32,6 @@ func (l *Ledger) History(ctx context.Context, register state.View, subjects []st
 	var all []receipt.Stated
 	for some := range slices.Chunk(subjects, MaxListed) {
 		chains, _, err := l.List(ctx, some, nil)
-		if why := reason.Of(err); why == reason.Malformed || why == reason.NotFound {
-			chains, err = l.listSingly(ctx, some)
-		}
 		if err != nil {
 			return nil, err
 		}
@@ -91,49 +87,6 @@ func (l *Ledger) List(ctx context.Context, subjects []string, headerOf *uint64) 
 		}
 		if len(page.GetStatements()) == 0 {
 			return nil, nil, refuted("the replica sent an empty page of statements")
-		}
-	}
-}
-
-// listSingly is like List for a replica before release 0.3.0, which lists one subject at a time and proves no block.
-func (l *Ledger) listSingly(ctx context.Context, subjects []string) (Chains, error) {
-	chains := newChains(subjects)
-	for _, subject := range subjects {
-		if err := l.addChain(ctx, chains, subject); err != nil {
-			return nil, err
-		}
-	}
-	return chains, nil
-}
-
-// addChain takes the indexes of a subject's statements from the replica, and proves each record and its block.
-func (l *Ledger) addChain(ctx context.Context, chains Chains, subject string) error {
-	request := &ledgerv1.ListStatementsRequest{Subject: subject}
-	for {
-		page, err := l.client.ListStatements(ctx, request)
-		if err != nil {
-			return err
-		}
-		for _, listed := range page.GetStatements() {
-			index := listed.GetRecord().GetIndex()
-			if index >= l.Head.Size {
-				return nil
-			}
-			leaf, _, err := l.Record(ctx, index)
-			if err != nil {
-				return err
-			}
-			block, err := l.BlockOf(ctx, index)
-			if err != nil {
-				return err
-			}
-			if err := chains.add(leaf, index, block); err != nil {
-				return err
-			}
-		}
-		request.PageToken = page.GetNextPageToken()
-		if request.PageToken == "" || len(page.GetStatements()) == 0 {
-			return nil
 		}
 	}
 }

@@ -41,7 +41,7 @@ func refuted(format string, args ...any) error {
 type Served = ledgerv1.StreamBlocksResponse
 
 // Stream yields the blocks that a replica sends for a request. An error ends the sequence. Stream enforces the
-// request's limit, which replicas of earlier builds ignore.
+// request's limit, because a dishonest replica could exceed it.
 func Stream(ctx context.Context, client ledgerv1.LedgerServiceClient,
 	request *ledgerv1.StreamBlocksRequest) iter.Seq2[*Served, error] {
 	return func(yield func(*Served, error) bool) {

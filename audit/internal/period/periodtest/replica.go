@@ -5,9 +5,8 @@ import (
 	"context"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
@@ -19,6 +18,8 @@ import (
 // Replica adds the register, statements, configurations and counters to a blockstest.Replica.
 type Replica struct {
 	*blockstest.Replica
+	// NoRegister makes the replica answer as below record version 5, so that readers replay the ledger.
+	NoRegister bool
 	// OnMeter may change the answer to GetMeter, and OnList the answer to ListMeasurements.
 	OnMeter func(id string, answer *ledgerv1.GetMeterResponse)
 	OnList  func(answer *ledgerv1.ListMeasurementsResponse)
@@ -34,8 +35,8 @@ func New(n *statetest.Network) *Replica {
 // GetRegisterProof proves ranges of the register.
 func (r *Replica) GetRegisterProof(ctx context.Context, q *ledgerv1.GetRegisterProofRequest,
 	_ ...grpc.CallOption) (*ledgerv1.GetRegisterProofResponse, error) {
-	if r.Earlier {
-		return nil, status.Error(codes.Unimplemented, "unknown method")
+	if r.NoRegister {
+		return nil, reason.New(reason.UnsupportedVersion, "the block does not commit to the register")
 	}
 	return r.server.GetRegisterProof(ctx, q)
 }

@@ -26,9 +26,8 @@ type Replica struct {
 	ledgerv1.LedgerServiceClient
 
 	Network *statetest.Network
-	// Earlier emulates a replica of an earlier build, which ignores the limit of a stream and has no register
-	// proofs.
-	Earlier bool
+	// IgnoresLimit makes the replica send more blocks than a request allows.
+	IgnoresLimit bool
 	// Every, if not 0, leaves out the certificates of blocks whose height is not a multiple of it.
 	Every uint64
 	// Raw returns the raw vector of the measurement at an index.
@@ -108,7 +107,7 @@ func (r *Replica) GetConsistencyProof(_ context.Context, q *ledgerv1.GetConsiste
 func (r *Replica) StreamBlocks(_ context.Context, q *ledgerv1.StreamBlocksRequest,
 	_ ...grpc.CallOption) (grpc.ServerStreamingClient[ledgerv1.StreamBlocksResponse], error) {
 	s := &stream{replica: r, view: q.GetView(), next: q.GetFromHeight(), until: r.Network.Store.Head().Height + 1}
-	if q.GetLimit() > 0 && !r.Earlier {
+	if q.GetLimit() > 0 && !r.IgnoresLimit {
 		s.until = min(s.until, s.next+q.GetLimit())
 	}
 	return s, nil

@@ -7,9 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
@@ -122,18 +119,14 @@ func (s *Server) decide(ctx context.Context, statements []*statement, dryRun boo
 	return decided, nil
 }
 
-// submitOne is the sender of a single statement, which a replica of any release accepts.
+// submitOne is the sender of a single statement.
 func (s *Server) submitOne(ctx context.Context, leaves [][]byte) (*ledgerv1.SubmitResponse, error) {
 	return s.submit(ctx, &ledgerv1.SubmitRequest{Records: leaves})
 }
 
 // submitAll is the sender of statements that share a block.
 func (s *Server) submitAll(ctx context.Context, leaves [][]byte) (*ledgerv1.SubmitResponse, error) {
-	response, err := s.submit(ctx, &ledgerv1.SubmitRequest{Statements: leaves})
-	if reason.Of(err) == reason.Malformed { // the request is well formed, so the replica ignored the field
-		return nil, status.Error(codes.Unimplemented, "a replica accepts only one statement at a time: use SubmitStatement")
-	}
-	return response, err
+	return s.submit(ctx, &ledgerv1.SubmitRequest{Statements: leaves})
 }
 
 // dryRun is the sender that submits nothing.

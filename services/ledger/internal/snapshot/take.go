@@ -24,7 +24,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lacre-metrology/lacre/core/governance"
@@ -33,7 +32,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
-	"github.com/lacre-metrology/lacre/platform/rpcerror"
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
 )
 
@@ -46,7 +44,7 @@ const (
 
 // Errors of Take.
 var (
-	// ErrUnsupported means that the peers' builds, or the network's record version, have no snapshots.
+	// ErrUnsupported means that the network's record version has no snapshots.
 	ErrUnsupported = errors.New("the other replicas make no snapshots")
 	// ErrNoAnswer means that no peer answered, for example because this replica is not registered yet.
 	ErrNoAnswer = errors.New("no other replica answers")
@@ -183,7 +181,7 @@ waiting:
 					newest, last = a.value.chain, nil
 					newest.peers = len(ids)
 				}
-			case reason.Of(a.err) == reason.UnsupportedVersion, unimplemented(a.err):
+			case reason.Of(a.err) == reason.UnsupportedVersion:
 				unsupported++
 			case reason.Of(a.err) == reason.NotCertified, reason.Of(a.err) == reason.NotReady:
 				busy++
@@ -211,12 +209,6 @@ waiting:
 	}
 	config := newest.InForce()
 	return slices.DeleteFunc(offers, func(o *offer) bool { return config.Replica(o.peer) == nil }), newest, nil
-}
-
-// unimplemented reports whether a peer's build lacks the call.
-func unimplemented(err error) bool {
-	e, ok := errors.AsType[*rpcerror.Error](err)
-	return ok && e.Code == codes.Unimplemented
 }
 
 func (t *Taker) ask(ctx context.Context, id string, genesis *state.Config) (*offer, error) {

@@ -94,7 +94,7 @@ func (p *peers) ask(ctx context.Context, peer string, question part,
 		if answered || ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded) {
 			return err
 		}
-		// The peer has closed the connection: it restarted, or its build answers one question per connection.
+		// The peer has closed the connection, as it does when it restarts.
 	}
 	conn, err := p.links.Dial(peer, p.timing().Dial)
 	if err != nil {
