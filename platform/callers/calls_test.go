@@ -123,7 +123,6 @@ var calls = map[string]call{
 	},
 
 	replica + "Cosignatures": {at: "replica-authority", as: "replica-institute", answer: "{}"},
-	replica + "Cosign":       {at: "replica-authority", request: "{}", as: "replica-institute", answer: "MALFORMED"},
 	replica + "Position":     {at: "replica-authority", request: "{}", as: "replica-institute", answer: "seenHeight"},
 	replica + "Forward": {
 		before: "leader=$(call replica-authority " + ledger + "GetStatus '{}' | field leader)",

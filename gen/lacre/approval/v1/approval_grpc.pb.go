@@ -42,10 +42,9 @@ type ApprovalServiceClient interface {
 	// version to doubted values. Both get NOT_READY if the service cannot check that now.
 	SubmitStatement(ctx context.Context, in *SubmitStatementRequest, opts ...grpc.CallOption) (*SubmitStatementResponse, error)
 	// SubmitStatements submits up to 1,000 signed statements into one block, and returns an outcome for each. Repeating
-	// a call is safe. The statements must have different subjects, and a configuration must be submitted alone. If the
-	// service or the replicas predate this call, the status is UNIMPLEMENTED: use SubmitStatement. Refusals: MALFORMED,
-	// TOO_LARGE, OVERLOADED, NOT_LEADER, NOT_CERTIFIED. The refusal of an individual statement is reported in its
-	// outcome. For ENDS_DOUBT, the doubts of a call count as recorded before its parameters.
+	// a call is safe. The statements must have different subjects, and a configuration must be submitted alone.
+	// Refusals: MALFORMED, TOO_LARGE, OVERLOADED, NOT_LEADER, NOT_CERTIFIED. The refusal of an individual statement is
+	// reported in its outcome. For ENDS_DOUBT, the doubts of a call count as recorded before its parameters.
 	SubmitStatements(ctx context.Context, in *SubmitStatementsRequest, opts ...grpc.CallOption) (*SubmitStatementsResponse, error)
 	// GetSubject returns the sequence number and predecessor for the next statement on a subject (rule S4).
 	GetSubject(ctx context.Context, in *GetSubjectRequest, opts ...grpc.CallOption) (*GetSubjectResponse, error)
@@ -128,10 +127,9 @@ type ApprovalServiceServer interface {
 	// version to doubted values. Both get NOT_READY if the service cannot check that now.
 	SubmitStatement(context.Context, *SubmitStatementRequest) (*SubmitStatementResponse, error)
 	// SubmitStatements submits up to 1,000 signed statements into one block, and returns an outcome for each. Repeating
-	// a call is safe. The statements must have different subjects, and a configuration must be submitted alone. If the
-	// service or the replicas predate this call, the status is UNIMPLEMENTED: use SubmitStatement. Refusals: MALFORMED,
-	// TOO_LARGE, OVERLOADED, NOT_LEADER, NOT_CERTIFIED. The refusal of an individual statement is reported in its
-	// outcome. For ENDS_DOUBT, the doubts of a call count as recorded before its parameters.
+	// a call is safe. The statements must have different subjects, and a configuration must be submitted alone.
+	// Refusals: MALFORMED, TOO_LARGE, OVERLOADED, NOT_LEADER, NOT_CERTIFIED. The refusal of an individual statement is
+	// reported in its outcome. For ENDS_DOUBT, the doubts of a call count as recorded before its parameters.
 	SubmitStatements(context.Context, *SubmitStatementsRequest) (*SubmitStatementsResponse, error)
 	// GetSubject returns the sequence number and predecessor for the next statement on a subject (rule S4).
 	GetSubject(context.Context, *GetSubjectRequest) (*GetSubjectResponse, error)

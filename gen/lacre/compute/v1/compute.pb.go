@@ -218,10 +218,9 @@ type EndorseResponse struct {
 	// certified_height is the ledger height on which the response is based.
 	CertifiedHeight uint64 `protobuf:"varint,4,opt,name=certified_height,json=certifiedHeight,proto3" json:"certified_height,omitempty"`
 	// computing_nano is the elapsed time from the first run of the module to the last. A gateway sizes its next batches
-	// by it. It is not signed, and is 0 in releases up to 0.4.0.
+	// by it. It is not signed.
 	ComputingNano uint64 `protobuf:"varint,5,opt,name=computing_nano,json=computingNano,proto3" json:"computing_nano,omitempty"`
-	// workers is the number of samples that the endorser computes at the same time. It is not signed, and is 0 in
-	// releases up to 0.4.0.
+	// workers is the number of samples that the endorser computes at the same time. It is not signed.
 	Workers       uint32 `protobuf:"varint,6,opt,name=workers,proto3" json:"workers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

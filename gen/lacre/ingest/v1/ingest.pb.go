@@ -633,7 +633,7 @@ type Delivery struct {
 	// stuck is the number of active meters that keep retrying without getting a new receipt.
 	Stuck uint64 `protobuf:"varint,2,opt,name=stuck,proto3" json:"stuck,omitempty"`
 	// held_back is the number of meters that the gateway has held back in the last minute, so that they do not delay
-	// others. It is 0 in releases up to 0.5.0.
+	// others.
 	HeldBack      uint64 `protobuf:"varint,3,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -696,10 +696,10 @@ type GetHeadResponse struct {
 	// proof is a C2SP tlog-proof of the block's header record, which is its extra
 	// data: the last leaf of the certificate's tree.
 	Proof []byte `protobuf:"bytes,1,opt,name=proof,proto3" json:"proof,omitempty"`
-	// place is the position of the meter given by meter_id. It is absent if no meter was given, if the caller may not
-	// read that meter's measurements, or if the gateway does not support the request.
+	// place is the position of the meter given by meter_id. It is absent if no meter was given, or if the caller may
+	// not read that meter's measurements.
 	Place *MeterPlace `protobuf:"bytes,2,opt,name=place,proto3" json:"place,omitempty"`
-	// delivery is set if with_delivery was set and the gateway supports it.
+	// delivery is set if with_delivery was set.
 	Delivery      *Delivery `protobuf:"bytes,10,opt,name=delivery,proto3" json:"delivery,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -910,7 +910,7 @@ type GetNetworkResponse struct {
 	Gateways [][]byte `protobuf:"bytes,2,rep,name=gateways,proto3" json:"gateways,omitempty"`
 	// in_force are the indices of all current gateways' registrations, including those whose proofs were omitted.
 	InForce []uint64 `protobuf:"varint,3,rep,packed,name=in_force,json=inForce,proto3" json:"in_force,omitempty"`
-	// from_sequence repeats the request's value. It is 0 if the gateway does not support parts and returned everything.
+	// from_sequence repeats the request's value.
 	FromSequence uint64 `protobuf:"varint,4,opt,name=from_sequence,json=fromSequence,proto3" json:"from_sequence,omitempty"`
 	// next_sequence is the from_sequence for the next request. It is 0 in the last part, which is the only part that
 	// lists the gateways.

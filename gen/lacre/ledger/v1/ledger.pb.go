@@ -29,7 +29,7 @@ const (
 type Participation int32
 
 const (
-	// Participation was not requested, or the observer's build does not report it.
+	// Participation was not requested.
 	Participation_PARTICIPATION_UNSPECIFIED Participation = 0
 	// The observer has just started, or is not in the configuration.
 	Participation_PARTICIPATION_UNKNOWN Participation = 1
@@ -160,8 +160,7 @@ type SubmitRequest struct {
 	// raw_vectors has one entry for each measurement in records, in the same order.
 	RawVectors [][]byte `protobuf:"bytes,2,rep,name=raw_vectors,json=rawVectors,proto3" json:"raw_vectors,omitempty"`
 	// statements, given instead of records, are 1 to 1,000 leaves of at most 4 MiB in total. Each is decided as a
-	// separate submission, in order, and all go into one block. A configuration must be the only one. A replica that
-	// predates this field answers MALFORMED.
+	// separate submission, in order, and all go into one block. A configuration must be the only one.
 	Statements    [][]byte `protobuf:"bytes,3,rep,name=statements,proto3" json:"statements,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -457,7 +456,7 @@ type GetStatusResponse struct {
 	// history_fetched is the height up to which such a replica has fetched and verified the blocks since the genesis.
 	HistoryFetched uint64 `protobuf:"varint,18,opt,name=history_fetched,json=historyFetched,proto3" json:"history_fetched,omitempty"`
 	// disk_time_millis is how long this replica's disks have recently needed to order and store one block. It is 0 if the
-	// replica has written nothing for a minute, or if its build does not report it.
+	// replica has written nothing for a minute.
 	DiskTimeMillis uint32 `protobuf:"varint,19,opt,name=disk_time_millis,json=diskTimeMillis,proto3" json:"disk_time_millis,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1932,8 +1931,7 @@ type ListMetersRequest struct {
 	// its newest certified block, and responds even if the network has stalled.
 	Count bool `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
 	// certificates, at most 100,000, restrict the pages to meters whose verification has one of these numbers, ignoring
-	// case and spacing. A page then covers at most 10,000 meters, so it can be empty without being the last. A replica
-	// that predates this field lists every meter.
+	// case and spacing. A page then covers at most 10,000 meters, so it can be empty without being the last.
 	Certificates  []string `protobuf:"bytes,6,rep,name=certificates,proto3" json:"certificates,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3776,9 +3774,9 @@ type StreamBlocksRequest struct {
 	View StreamView `protobuf:"varint,2,opt,name=view,proto3,enum=lacre.ledger.v1.StreamView" json:"view,omitempty"`
 	// stop_at_head ends the stream at the height certified when it began.
 	StopAtHead bool `protobuf:"varint,3,opt,name=stop_at_head,json=stopAtHead,proto3" json:"stop_at_head,omitempty"`
-	// subtrees allows subtrees among the leaves of the administrative view. A replica of an earlier build sends none.
+	// subtrees allows subtrees among the leaves of the administrative view.
 	Subtrees bool `protobuf:"varint,4,opt,name=subtrees,proto3" json:"subtrees,omitempty"`
-	// limit ends the stream after this many blocks; 0 means no limit. A replica of an earlier build ignores it.
+	// limit ends the stream after this many blocks; 0 means no limit.
 	Limit         uint64 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -67,8 +67,7 @@ type LedgerServiceClient interface {
 	// GetReceipt returns the receipt of one measurement.
 	// Refusals: MALFORMED, NOT_FOUND, NOT_CERTIFIED, PERMISSION_DENIED.
 	GetReceipt(ctx context.Context, in *GetReceiptRequest, opts ...grpc.CallOption) (*GetReceiptResponse, error)
-	// GetBundle returns a measurement's receipt with the material needed to recompute it. Set with_standing if a
-	// verifier of an earlier release other than 0.1.0 reads the answer; see docs/operate/upgrade.md.
+	// GetBundle returns a measurement's receipt with the material needed to recompute it.
 	// Refusals: MALFORMED, NOT_FOUND, NOT_CERTIFIED, PERMISSION_DENIED, RAW_VECTOR_EXPIRED.
 	GetBundle(ctx context.Context, in *GetBundleRequest, opts ...grpc.CallOption) (*GetBundleResponse, error)
 	// GetConsistencyProof returns a proof that one tree extends another. Refusals: NOT_FOUND.
@@ -316,8 +315,7 @@ type LedgerServiceServer interface {
 	// GetReceipt returns the receipt of one measurement.
 	// Refusals: MALFORMED, NOT_FOUND, NOT_CERTIFIED, PERMISSION_DENIED.
 	GetReceipt(context.Context, *GetReceiptRequest) (*GetReceiptResponse, error)
-	// GetBundle returns a measurement's receipt with the material needed to recompute it. Set with_standing if a
-	// verifier of an earlier release other than 0.1.0 reads the answer; see docs/operate/upgrade.md.
+	// GetBundle returns a measurement's receipt with the material needed to recompute it.
 	// Refusals: MALFORMED, NOT_FOUND, NOT_CERTIFIED, PERMISSION_DENIED, RAW_VECTOR_EXPIRED.
 	GetBundle(context.Context, *GetBundleRequest) (*GetBundleResponse, error)
 	// GetConsistencyProof returns a proof that one tree extends another. Refusals: NOT_FOUND.

@@ -178,43 +178,6 @@ func (x *CosignRequest) GetCosignature() []byte {
 	return nil
 }
 
-// CosignResponse is empty.
-type CosignResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *CosignResponse) Reset() {
-	*x = CosignResponse{}
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[3]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *CosignResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*CosignResponse) ProtoMessage() {}
-
-func (x *CosignResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[3]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use CosignResponse.ProtoReflect.Descriptor instead.
-func (*CosignResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_replica_v1_replica_proto_rawDescGZIP(), []int{3}
-}
-
 // PositionRequest is empty. The response refers to the calling replica.
 type PositionRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -224,7 +187,7 @@ type PositionRequest struct {
 
 func (x *PositionRequest) Reset() {
 	*x = PositionRequest{}
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[4]
+	mi := &file_lacre_replica_v1_replica_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -236,7 +199,7 @@ func (x *PositionRequest) String() string {
 func (*PositionRequest) ProtoMessage() {}
 
 func (x *PositionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[4]
+	mi := &file_lacre_replica_v1_replica_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -249,7 +212,7 @@ func (x *PositionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionRequest.ProtoReflect.Descriptor instead.
 func (*PositionRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_replica_v1_replica_proto_rawDescGZIP(), []int{4}
+	return file_lacre_replica_v1_replica_proto_rawDescGZIP(), []int{3}
 }
 
 // PositionResponse reports a replica's progress and what it has seen from the caller.
@@ -274,7 +237,7 @@ type PositionResponse struct {
 
 func (x *PositionResponse) Reset() {
 	*x = PositionResponse{}
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[5]
+	mi := &file_lacre_replica_v1_replica_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -286,7 +249,7 @@ func (x *PositionResponse) String() string {
 func (*PositionResponse) ProtoMessage() {}
 
 func (x *PositionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[5]
+	mi := &file_lacre_replica_v1_replica_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -299,7 +262,7 @@ func (x *PositionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionResponse.ProtoReflect.Descriptor instead.
 func (*PositionResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_replica_v1_replica_proto_rawDescGZIP(), []int{5}
+	return file_lacre_replica_v1_replica_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *PositionResponse) GetAppliedHeight() uint64 {
@@ -355,7 +318,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[6]
+	mi := &file_lacre_replica_v1_replica_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -367,7 +330,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[6]
+	mi := &file_lacre_replica_v1_replica_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -380,7 +343,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_replica_v1_replica_proto_rawDescGZIP(), []int{6}
+	return file_lacre_replica_v1_replica_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ForwardRequest) GetSubmit() *v1.SubmitRequest {
@@ -401,7 +364,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[7]
+	mi := &file_lacre_replica_v1_replica_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -413,7 +376,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[7]
+	mi := &file_lacre_replica_v1_replica_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -426,7 +389,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_replica_v1_replica_proto_rawDescGZIP(), []int{7}
+	return file_lacre_replica_v1_replica_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ForwardResponse) GetSubmit() *v1.SubmitResponse {
@@ -449,7 +412,7 @@ type FetchBlocksRequest struct {
 
 func (x *FetchBlocksRequest) Reset() {
 	*x = FetchBlocksRequest{}
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[8]
+	mi := &file_lacre_replica_v1_replica_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -461,7 +424,7 @@ func (x *FetchBlocksRequest) String() string {
 func (*FetchBlocksRequest) ProtoMessage() {}
 
 func (x *FetchBlocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[8]
+	mi := &file_lacre_replica_v1_replica_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -474,7 +437,7 @@ func (x *FetchBlocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchBlocksRequest.ProtoReflect.Descriptor instead.
 func (*FetchBlocksRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_replica_v1_replica_proto_rawDescGZIP(), []int{8}
+	return file_lacre_replica_v1_replica_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *FetchBlocksRequest) GetFromHeight() uint64 {
@@ -511,7 +474,7 @@ type FetchBlocksResponse struct {
 
 func (x *FetchBlocksResponse) Reset() {
 	*x = FetchBlocksResponse{}
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[9]
+	mi := &file_lacre_replica_v1_replica_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -523,7 +486,7 @@ func (x *FetchBlocksResponse) String() string {
 func (*FetchBlocksResponse) ProtoMessage() {}
 
 func (x *FetchBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[9]
+	mi := &file_lacre_replica_v1_replica_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -536,7 +499,7 @@ func (x *FetchBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchBlocksResponse.ProtoReflect.Descriptor instead.
 func (*FetchBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_replica_v1_replica_proto_rawDescGZIP(), []int{9}
+	return file_lacre_replica_v1_replica_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *FetchBlocksResponse) GetHeight() uint64 {
@@ -585,7 +548,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[10]
+	mi := &file_lacre_replica_v1_replica_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -597,7 +560,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[10]
+	mi := &file_lacre_replica_v1_replica_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -610,7 +573,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_lacre_replica_v1_replica_proto_rawDescGZIP(), []int{10}
+	return file_lacre_replica_v1_replica_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SnapshotRequest) GetHeight() uint64 {
@@ -639,7 +602,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[11]
+	mi := &file_lacre_replica_v1_replica_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -651,7 +614,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[11]
+	mi := &file_lacre_replica_v1_replica_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -664,7 +627,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_lacre_replica_v1_replica_proto_rawDescGZIP(), []int{11}
+	return file_lacre_replica_v1_replica_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *SnapshotResponse) GetOfferedHeight() uint64 {
@@ -719,7 +682,7 @@ type SnapshotManifest struct {
 
 func (x *SnapshotManifest) Reset() {
 	*x = SnapshotManifest{}
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[12]
+	mi := &file_lacre_replica_v1_replica_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -731,7 +694,7 @@ func (x *SnapshotManifest) String() string {
 func (*SnapshotManifest) ProtoMessage() {}
 
 func (x *SnapshotManifest) ProtoReflect() protoreflect.Message {
-	mi := &file_lacre_replica_v1_replica_proto_msgTypes[12]
+	mi := &file_lacre_replica_v1_replica_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -744,7 +707,7 @@ func (x *SnapshotManifest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotManifest.ProtoReflect.Descriptor instead.
 func (*SnapshotManifest) Descriptor() ([]byte, []int) {
-	return file_lacre_replica_v1_replica_proto_rawDescGZIP(), []int{12}
+	return file_lacre_replica_v1_replica_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SnapshotManifest) GetHeight() uint64 {
@@ -810,8 +773,7 @@ const file_lacre_replica_v1_replica_proto_rawDesc = "" +
 	"checkpoint\x18\x02 \x01(\fR\n" +
 	"checkpoint\x12#\n" +
 	"\rlog_signature\x18\x03 \x01(\fR\flogSignature\x12 \n" +
-	"\vcosignature\x18\x04 \x01(\fR\vcosignature\"\x10\n" +
-	"\x0eCosignResponse\"\x11\n" +
+	"\vcosignature\x18\x04 \x01(\fR\vcosignature\"\x11\n" +
 	"\x0fPositionRequest\"\xe8\x01\n" +
 	"\x10PositionResponse\x12%\n" +
 	"\x0eapplied_height\x18\x01 \x01(\x04R\rappliedHeight\x12)\n" +
@@ -850,10 +812,9 @@ const file_lacre_replica_v1_replica_proto_rawDesc = "" +
 	"\x06digest\x18\x04 \x01(\fR\x06digest\x12\x1a\n" +
 	"\bfrontier\x18\x05 \x01(\fR\bfrontier\x12\x16\n" +
 	"\x06writes\x18\x06 \x01(\fR\x06writes\x12 \n" +
-	"\vconsistency\x18\a \x03(\fR\vconsistency2\x96\x04\n" +
+	"\vconsistency\x18\a \x03(\fR\vconsistency2\xc9\x03\n" +
 	"\x0eReplicaService\x12_\n" +
-	"\fCosignatures\x12%.lacre.replica.v1.CosignaturesRequest\x1a&.lacre.replica.v1.CosignaturesResponse(\x01\x12K\n" +
-	"\x06Cosign\x12\x1f.lacre.replica.v1.CosignRequest\x1a .lacre.replica.v1.CosignResponse\x12Q\n" +
+	"\fCosignatures\x12%.lacre.replica.v1.CosignaturesRequest\x1a&.lacre.replica.v1.CosignaturesResponse(\x01\x12Q\n" +
 	"\bPosition\x12!.lacre.replica.v1.PositionRequest\x1a\".lacre.replica.v1.PositionResponse\x12N\n" +
 	"\aForward\x12 .lacre.replica.v1.ForwardRequest\x1a!.lacre.replica.v1.ForwardResponse\x12\\\n" +
 	"\vFetchBlocks\x12$.lacre.replica.v1.FetchBlocksRequest\x1a%.lacre.replica.v1.FetchBlocksResponse0\x01\x12U\n" +
@@ -871,43 +832,40 @@ func file_lacre_replica_v1_replica_proto_rawDescGZIP() []byte {
 	return file_lacre_replica_v1_replica_proto_rawDescData
 }
 
-var file_lacre_replica_v1_replica_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_lacre_replica_v1_replica_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_lacre_replica_v1_replica_proto_goTypes = []any{
 	(*CosignaturesRequest)(nil),  // 0: lacre.replica.v1.CosignaturesRequest
 	(*CosignaturesResponse)(nil), // 1: lacre.replica.v1.CosignaturesResponse
 	(*CosignRequest)(nil),        // 2: lacre.replica.v1.CosignRequest
-	(*CosignResponse)(nil),       // 3: lacre.replica.v1.CosignResponse
-	(*PositionRequest)(nil),      // 4: lacre.replica.v1.PositionRequest
-	(*PositionResponse)(nil),     // 5: lacre.replica.v1.PositionResponse
-	(*ForwardRequest)(nil),       // 6: lacre.replica.v1.ForwardRequest
-	(*ForwardResponse)(nil),      // 7: lacre.replica.v1.ForwardResponse
-	(*FetchBlocksRequest)(nil),   // 8: lacre.replica.v1.FetchBlocksRequest
-	(*FetchBlocksResponse)(nil),  // 9: lacre.replica.v1.FetchBlocksResponse
-	(*SnapshotRequest)(nil),      // 10: lacre.replica.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),     // 11: lacre.replica.v1.SnapshotResponse
-	(*SnapshotManifest)(nil),     // 12: lacre.replica.v1.SnapshotManifest
-	(*v1.SubmitRequest)(nil),     // 13: lacre.ledger.v1.SubmitRequest
-	(*v1.SubmitResponse)(nil),    // 14: lacre.ledger.v1.SubmitResponse
+	(*PositionRequest)(nil),      // 3: lacre.replica.v1.PositionRequest
+	(*PositionResponse)(nil),     // 4: lacre.replica.v1.PositionResponse
+	(*ForwardRequest)(nil),       // 5: lacre.replica.v1.ForwardRequest
+	(*ForwardResponse)(nil),      // 6: lacre.replica.v1.ForwardResponse
+	(*FetchBlocksRequest)(nil),   // 7: lacre.replica.v1.FetchBlocksRequest
+	(*FetchBlocksResponse)(nil),  // 8: lacre.replica.v1.FetchBlocksResponse
+	(*SnapshotRequest)(nil),      // 9: lacre.replica.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),     // 10: lacre.replica.v1.SnapshotResponse
+	(*SnapshotManifest)(nil),     // 11: lacre.replica.v1.SnapshotManifest
+	(*v1.SubmitRequest)(nil),     // 12: lacre.ledger.v1.SubmitRequest
+	(*v1.SubmitResponse)(nil),    // 13: lacre.ledger.v1.SubmitResponse
 }
 var file_lacre_replica_v1_replica_proto_depIdxs = []int32{
 	2,  // 0: lacre.replica.v1.CosignaturesRequest.cosignatures:type_name -> lacre.replica.v1.CosignRequest
-	13, // 1: lacre.replica.v1.ForwardRequest.submit:type_name -> lacre.ledger.v1.SubmitRequest
-	14, // 2: lacre.replica.v1.ForwardResponse.submit:type_name -> lacre.ledger.v1.SubmitResponse
-	12, // 3: lacre.replica.v1.SnapshotResponse.manifest:type_name -> lacre.replica.v1.SnapshotManifest
+	12, // 1: lacre.replica.v1.ForwardRequest.submit:type_name -> lacre.ledger.v1.SubmitRequest
+	13, // 2: lacre.replica.v1.ForwardResponse.submit:type_name -> lacre.ledger.v1.SubmitResponse
+	11, // 3: lacre.replica.v1.SnapshotResponse.manifest:type_name -> lacre.replica.v1.SnapshotManifest
 	0,  // 4: lacre.replica.v1.ReplicaService.Cosignatures:input_type -> lacre.replica.v1.CosignaturesRequest
-	2,  // 5: lacre.replica.v1.ReplicaService.Cosign:input_type -> lacre.replica.v1.CosignRequest
-	4,  // 6: lacre.replica.v1.ReplicaService.Position:input_type -> lacre.replica.v1.PositionRequest
-	6,  // 7: lacre.replica.v1.ReplicaService.Forward:input_type -> lacre.replica.v1.ForwardRequest
-	8,  // 8: lacre.replica.v1.ReplicaService.FetchBlocks:input_type -> lacre.replica.v1.FetchBlocksRequest
-	10, // 9: lacre.replica.v1.ReplicaService.Snapshot:input_type -> lacre.replica.v1.SnapshotRequest
-	1,  // 10: lacre.replica.v1.ReplicaService.Cosignatures:output_type -> lacre.replica.v1.CosignaturesResponse
-	3,  // 11: lacre.replica.v1.ReplicaService.Cosign:output_type -> lacre.replica.v1.CosignResponse
-	5,  // 12: lacre.replica.v1.ReplicaService.Position:output_type -> lacre.replica.v1.PositionResponse
-	7,  // 13: lacre.replica.v1.ReplicaService.Forward:output_type -> lacre.replica.v1.ForwardResponse
-	9,  // 14: lacre.replica.v1.ReplicaService.FetchBlocks:output_type -> lacre.replica.v1.FetchBlocksResponse
-	11, // 15: lacre.replica.v1.ReplicaService.Snapshot:output_type -> lacre.replica.v1.SnapshotResponse
-	10, // [10:16] is the sub-list for method output_type
-	4,  // [4:10] is the sub-list for method input_type
+	3,  // 5: lacre.replica.v1.ReplicaService.Position:input_type -> lacre.replica.v1.PositionRequest
+	5,  // 6: lacre.replica.v1.ReplicaService.Forward:input_type -> lacre.replica.v1.ForwardRequest
+	7,  // 7: lacre.replica.v1.ReplicaService.FetchBlocks:input_type -> lacre.replica.v1.FetchBlocksRequest
+	9,  // 8: lacre.replica.v1.ReplicaService.Snapshot:input_type -> lacre.replica.v1.SnapshotRequest
+	1,  // 9: lacre.replica.v1.ReplicaService.Cosignatures:output_type -> lacre.replica.v1.CosignaturesResponse
+	4,  // 10: lacre.replica.v1.ReplicaService.Position:output_type -> lacre.replica.v1.PositionResponse
+	6,  // 11: lacre.replica.v1.ReplicaService.Forward:output_type -> lacre.replica.v1.ForwardResponse
+	8,  // 12: lacre.replica.v1.ReplicaService.FetchBlocks:output_type -> lacre.replica.v1.FetchBlocksResponse
+	10, // 13: lacre.replica.v1.ReplicaService.Snapshot:output_type -> lacre.replica.v1.SnapshotResponse
+	9,  // [9:14] is the sub-list for method output_type
+	4,  // [4:9] is the sub-list for method input_type
 	4,  // [4:4] is the sub-list for extension type_name
 	4,  // [4:4] is the sub-list for extension extendee
 	0,  // [0:4] is the sub-list for field type_name
@@ -924,7 +882,7 @@ func file_lacre_replica_v1_replica_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lacre_replica_v1_replica_proto_rawDesc), len(file_lacre_replica_v1_replica_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -20,7 +20,6 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	ReplicaService_Cosignatures_FullMethodName = "/lacre.replica.v1.ReplicaService/Cosignatures"
-	ReplicaService_Cosign_FullMethodName       = "/lacre.replica.v1.ReplicaService/Cosign"
 	ReplicaService_Position_FullMethodName     = "/lacre.replica.v1.ReplicaService/Position"
 	ReplicaService_Forward_FullMethodName      = "/lacre.replica.v1.ReplicaService/Forward"
 	ReplicaService_FetchBlocks_FullMethodName  = "/lacre.replica.v1.ReplicaService/FetchBlocks"
@@ -36,9 +35,6 @@ type ReplicaServiceClient interface {
 	// Cosignatures streams the caller's cosignatures to another replica as they are made, for as long as both are
 	// running. Refusals: MALFORMED, PERMISSION_DENIED.
 	Cosignatures(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[CosignaturesRequest, CosignaturesResponse], error)
-	// Cosign sends one cosignature. It exists for replicas that do not support Cosignatures. Refusals: MALFORMED,
-	// PERMISSION_DENIED, NOT_AUTHORISED, BAD_SIGNATURE.
-	Cosign(ctx context.Context, in *CosignRequest, opts ...grpc.CallOption) (*CosignResponse, error)
 	// Position returns a replica's progress, for rule C7.
 	Position(ctx context.Context, in *PositionRequest, opts ...grpc.CallOption) (*PositionResponse, error)
 	// Forward sends a client's submission to the leader. Refusals: MALFORMED, TOO_LARGE, NOT_LEADER, OVERLOADED,
@@ -74,16 +70,6 @@ func (c *replicaServiceClient) Cosignatures(ctx context.Context, opts ...grpc.Ca
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type ReplicaService_CosignaturesClient = grpc.ClientStreamingClient[CosignaturesRequest, CosignaturesResponse]
-
-func (c *replicaServiceClient) Cosign(ctx context.Context, in *CosignRequest, opts ...grpc.CallOption) (*CosignResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(CosignResponse)
-	err := c.cc.Invoke(ctx, ReplicaService_Cosign_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
 
 func (c *replicaServiceClient) Position(ctx context.Context, in *PositionRequest, opts ...grpc.CallOption) (*PositionResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
@@ -146,9 +132,6 @@ type ReplicaServiceServer interface {
 	// Cosignatures streams the caller's cosignatures to another replica as they are made, for as long as both are
 	// running. Refusals: MALFORMED, PERMISSION_DENIED.
 	Cosignatures(grpc.ClientStreamingServer[CosignaturesRequest, CosignaturesResponse]) error
-	// Cosign sends one cosignature. It exists for replicas that do not support Cosignatures. Refusals: MALFORMED,
-	// PERMISSION_DENIED, NOT_AUTHORISED, BAD_SIGNATURE.
-	Cosign(context.Context, *CosignRequest) (*CosignResponse, error)
 	// Position returns a replica's progress, for rule C7.
 	Position(context.Context, *PositionRequest) (*PositionResponse, error)
 	// Forward sends a client's submission to the leader. Refusals: MALFORMED, TOO_LARGE, NOT_LEADER, OVERLOADED,
@@ -174,9 +157,6 @@ type UnimplementedReplicaServiceServer struct{}
 
 func (UnimplementedReplicaServiceServer) Cosignatures(grpc.ClientStreamingServer[CosignaturesRequest, CosignaturesResponse]) error {
 	return status.Error(codes.Unimplemented, "method Cosignatures not implemented")
-}
-func (UnimplementedReplicaServiceServer) Cosign(context.Context, *CosignRequest) (*CosignResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method Cosign not implemented")
 }
 func (UnimplementedReplicaServiceServer) Position(context.Context, *PositionRequest) (*PositionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Position not implemented")
@@ -217,24 +197,6 @@ func _ReplicaService_Cosignatures_Handler(srv interface{}, stream grpc.ServerStr
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type ReplicaService_CosignaturesServer = grpc.ClientStreamingServer[CosignaturesRequest, CosignaturesResponse]
-
-func _ReplicaService_Cosign_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(CosignRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ReplicaServiceServer).Cosign(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: ReplicaService_Cosign_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ReplicaServiceServer).Cosign(ctx, req.(*CosignRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
 
 func _ReplicaService_Position_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(PositionRequest)
@@ -297,10 +259,6 @@ var ReplicaService_ServiceDesc = grpc.ServiceDesc{
 	ServiceName: "lacre.replica.v1.ReplicaService",
 	HandlerType: (*ReplicaServiceServer)(nil),
 	Methods: []grpc.MethodDesc{
-		{
-			MethodName: "Cosign",
-			Handler:    _ReplicaService_Cosign_Handler,
-		},
 		{
 			MethodName: "Position",
 			Handler:    _ReplicaService_Position_Handler,

@@ -16,15 +16,6 @@ import (
 	"github.com/lacre-metrology/lacre/services/ledger/internal/storage"
 )
 
-// Cosign receives another replica's cosignature.
-func (r *Replica) Cosign(ctx context.Context, request *replicav1.CosignRequest) (*replicav1.CosignResponse, error) {
-	signed, err := r.parseCosignature(ctx, request)
-	if err != nil {
-		return nil, err
-	}
-	return &replicav1.CosignResponse{}, r.server.Collector.Receive(signed)
-}
-
 // Cosignatures receives a stream of another replica's cosignatures. A cosignature that this replica cannot use, now or
 // ever, does not affect the following ones. The stream ends on a message that no honest replica sends, or when this
 // replica's disk is found to be damaged.

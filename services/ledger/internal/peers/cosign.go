@@ -3,11 +3,8 @@ package peers
 import (
 	"context"
 	"errors"
-	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/tlog"
@@ -15,15 +12,9 @@ import (
 	"github.com/lacre-metrology/lacre/services/ledger/internal/certify"
 )
 
-const (
-	// MaxCosignatures is the maximum number of cosignatures that are queued for one peer, and also the maximum in one
-	// message.
-	MaxCosignatures = 64
-	cosignTimeout   = 5 * time.Second
-	// streamAgain is how long a peer that does not support the stream gets unary calls. After that the stream is
-	// retried, because the peer may have been upgraded.
-	streamAgain = time.Minute
-)
+// MaxCosignatures is the maximum number of cosignatures that are queued for one peer, and also the maximum in one
+// message.
+const MaxCosignatures = 64
 
 // Broadcast queues a cosignature for every peer and never blocks.
 func (p *Peers) Broadcast(s certify.Signed) {
@@ -78,16 +69,11 @@ type cosignLine struct {
 	client replicav1.ReplicaServiceClient
 	// stream is nil while no stream is open.
 	stream grpc.ClientStreamingClient[replicav1.CosignaturesRequest, replicav1.CosignaturesResponse]
-	// single is the time until which the peer gets unary calls instead of a stream.
-	single time.Time
 }
 
 // send sends cosignatures to the peer. It waits for an unreachable peer to return, because all cosignatures made
 // meanwhile would otherwise be lost. If the stream has ended, send reopens it once.
 func (l *cosignLine) send(ctx context.Context, queued []*replicav1.CosignRequest) error {
-	if time.Now().Before(l.single) {
-		return l.sendSingly(ctx, queued)
-	}
 	var err error
 	for range 2 {
 		if l.stream == nil {
@@ -100,10 +86,6 @@ func (l *cosignLine) send(ctx context.Context, queued []*replicav1.CosignRequest
 		}
 		_, err = l.stream.CloseAndRecv() // get the reason why the stream ended
 		l.stream = nil
-	}
-	if status.Code(err) == codes.Unimplemented {
-		l.single = time.Now().Add(streamAgain)
-		return l.sendSingly(ctx, queued)
 	}
 	return err
 }
@@ -123,17 +105,6 @@ func (l *cosignLine) open(ctx context.Context) error {
 	}
 	l.stream = stream
 	return nil
-}
-
-func (l *cosignLine) sendSingly(ctx context.Context, queued []*replicav1.CosignRequest) error {
-	var failures []error
-	for _, request := range queued {
-		call, cancel := context.WithTimeout(ctx, cosignTimeout)
-		_, err := l.client.Cosign(call, request, grpc.WaitForReady(true))
-		cancel()
-		failures = append(failures, err)
-	}
-	return errors.Join(failures...)
 }
 
 // ToRequest returns the wire form of a cosignature.

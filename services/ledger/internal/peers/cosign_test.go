@@ -27,21 +27,12 @@ type taking struct {
 	mu      sync.Mutex
 	heights []uint64 // as they came
 	streams int
-	singles int
 	came    chan uint64
 }
 
 func (r *taking) take(height uint64) {
 	r.heights = append(r.heights, height)
 	r.came <- height
-}
-
-func (r *taking) Cosign(_ context.Context, request *replicav1.CosignRequest) (*replicav1.CosignResponse, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.singles++
-	r.take(request.GetHeight())
-	return &replicav1.CosignResponse{}, nil
 }
 
 func (r *taking) Cosignatures(stream grpc.ClientStreamingServer[replicav1.CosignaturesRequest,
@@ -67,24 +58,16 @@ func (r *taking) Cosignatures(stream grpc.ClientStreamingServer[replicav1.Cosign
 	return reason.New(reason.Malformed, "it has had enough")
 }
 
-// singly is a replica of a build that knows no stream of cosignatures.
-type singly struct{ *taking }
-
-func (s singly) Cosignatures(stream grpc.ClientStreamingServer[replicav1.CosignaturesRequest,
-	replicav1.CosignaturesResponse]) error {
-	return s.UnimplementedReplicaServiceServer.Cosignatures(stream)
-}
-
 // pushed hands heights 1 to n to a peer, each when it has the one before, and
 // again where it is slow to come: what is on its way when a stream ends is lost.
-func pushed(t *testing.T, replica *taking, service replicav1.ReplicaServiceServer, n uint64) {
+func pushed(t *testing.T, replica *taking, n uint64) {
 	t.Helper()
 	node, err := identity.NewNode(statetest.Key("tls"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	server := grpc.NewServer(grpc.Creds(credentials.NewTLS(node.ServerTLS())))
-	replicav1.RegisterReplicaServiceServer(server, service)
+	replicav1.RegisterReplicaServiceServer(server, replica)
 	listening, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -138,22 +121,14 @@ func pushed(t *testing.T, replica *taking, service replicav1.ReplicaServiceServe
 
 func TestCosignaturesTravelOnOneStream(t *testing.T) {
 	replica := &taking{resendAfter: time.Minute, came: make(chan uint64, 1)}
-	if pushed(t, replica, replica, 20); replica.streams != 1 || replica.singles != 0 {
-		t.Errorf("%d streams and %d single calls, want one stream", replica.streams, replica.singles)
-	}
-}
-
-// A replica of another build gets them too, the first included.
-func TestAReplicaThatKnowsNoStreamIsCalled(t *testing.T) {
-	replica := &taking{resendAfter: time.Minute, came: make(chan uint64, 1)}
-	if pushed(t, replica, singly{replica}, 20); replica.streams != 0 || replica.singles != 20 {
-		t.Errorf("%d streams and %d single calls, want 20 calls", replica.streams, replica.singles)
+	if pushed(t, replica, 20); replica.streams != 1 {
+		t.Errorf("%d streams, want 1", replica.streams)
 	}
 }
 
 func TestAStreamThatEndedIsOpenedAgain(t *testing.T) {
 	replica := &taking{most: 4, resendAfter: 100 * time.Millisecond, came: make(chan uint64, 64)}
-	if pushed(t, replica, replica, 20); replica.streams < 5 || replica.singles != 0 {
-		t.Errorf("%d streams and %d single calls, want at least 5 streams", replica.streams, replica.singles)
+	if pushed(t, replica, 20); replica.streams < 5 {
+		t.Errorf("%d streams, want at least 5", replica.streams)
 	}
 }
