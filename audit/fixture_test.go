@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/sandbox"
 	w "github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )
@@ -31,6 +32,11 @@ func module() []byte {
 // network has two meters; the honest endorsers run the module in the sandbox.
 func network(t testing.TB) *receipttest.Network {
 	t.Helper()
+	return networkUnder(t, state.RecordVersion)
+}
+
+func networkUnder(t testing.TB, recordVersion uint32) *receipttest.Network {
+	t.Helper()
 	engine, err := sandbox.NewEngine(context.Background(), sandbox.Config{InterpreterOnly: true})
 	if err != nil {
 		t.Fatal(err)
@@ -40,7 +46,7 @@ func network(t testing.TB) *receipttest.Network {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := receipttest.Found(t, receipttest.Algorithm{
+	n := receipttest.FoundUnder(t, receipttest.Algorithm{
 		Module: module(), Parameters: []int64{7},
 		Schema: approval.Schema{
 			Parameters: []approval.Field{{Name: "offset", Unit: "1"}},
@@ -54,7 +60,7 @@ func network(t testing.TB) *receipttest.Network {
 			}
 			return result.Output, result.FuelUsed
 		},
-	})
+	}, recordVersion)
 	n.Register("m-1")
 	n.Register("m-2")
 	return n
@@ -64,7 +70,12 @@ func network(t testing.TB) *receipttest.Network {
 // of them endorsed by the first and the third organisation.
 func honest(t testing.TB) *receipttest.Network {
 	t.Helper()
-	n := network(t)
+	return honestUnder(t, state.RecordVersion)
+}
+
+func honestUnder(t testing.TB, recordVersion uint32) *receipttest.Network {
+	t.Helper()
+	n := networkUnder(t, recordVersion)
 	n.Measure([]int{0, 1}, pulse("m-1", 900), pulse("m-2", 800))
 	n.Measure([]int{0, 2}, pulse("m-1", 700))
 	n.RollOver("m-1")

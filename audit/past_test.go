@@ -160,7 +160,7 @@ func TestStateOfTheFormBeforeIsRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := honest(t)
+	n := honestUnder(t, 1)
 	o := options(n)
 	o.Resume = reread(t, kept) // in the current format
 	r := run(t, copyOf(n), o)

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"encoding/hex"
 	"iter"
@@ -42,7 +41,6 @@ type world struct {
 
 func newWorld(t *testing.T, o statetest.Options) *world {
 	t.Helper()
-	o.RecordVersion = cmp.Or(o.RecordVersion, state.RecordVersion)
 	w := &world{T: t, ledger: ledgertest.New(t, o), meters: map[string]*statetest.Meter{}}
 	w.ledger.Do((*statetest.Network).Approve)
 	var network *statetest.Network

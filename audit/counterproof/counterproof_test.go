@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/sandbox"
 	w "github.com/lacre-metrology/lacre/sandbox/wasmtest"
 )
@@ -41,7 +42,7 @@ func schema() approval.Schema {
 			Name: "LOW_SNR"}}}
 }
 
-func ledger(t *testing.T) *receipttest.Network { return ledgerUnder(t, 1) }
+func ledger(t *testing.T) *receipttest.Network { return ledgerUnder(t, state.RecordVersion) }
 
 func ledgerUnder(t *testing.T, recordVersion uint32) *receipttest.Network {
 	t.Helper()

@@ -22,7 +22,7 @@ import (
 
 // Whoever gets in or out after the founding shows, and the founding does not.
 func TestWhoMayActIsListed(t *testing.T) {
-	n := ledger(t)
+	n := ledgerUnder(t, 1) // a new root key ends no node
 	node := statetest.Node{ID: "unseen", Organisation: "org-01", Role: recordv1.Role_ROLE_ENDORSER,
 		Key: statetest.Key("unseen")}
 	n.Accept(n.Sign(n.Registration(node, 1, digest.Zero), statetest.Root("org-01"), node.Key))

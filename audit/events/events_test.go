@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/signature"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
@@ -22,12 +23,16 @@ const module = "algorithm/010101010101010101010101010101010101010101010101010101
 
 // ledger has two reports on two days: an endorser's, then the gateway's.
 func ledger(t *testing.T) *receipttest.Network {
-	n := receipttest.Found(t, receipttest.Algorithm{
+	return ledgerUnder(t, state.RecordVersion)
+}
+
+func ledgerUnder(t *testing.T, recordVersion uint32) *receipttest.Network {
+	n := receipttest.FoundUnder(t, receipttest.Algorithm{
 		Module: []byte("a module"), Parameters: []int64{7},
 		Schema: approval.Schema{Parameters: []approval.Field{{Name: "offset", Unit: "1"}},
 			Values: []approval.Field{{Name: "speed", Unit: "km/h"}}},
 		Run: func([]byte, uint64) ([]byte, uint64) { return statetest.Result(abi.CodeValid, 1), 1 },
-	})
+	}, recordVersion)
 	n.Register("m-1")
 	endorser := n.Endorsers[0]
 	report := func(report *recordv1.EventReport, sign func(*recordv1.EventReport) ([]byte, error)) {

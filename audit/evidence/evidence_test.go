@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/sample"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -69,12 +70,12 @@ func (r *replica) GetBundle(_ context.Context, request *ledgerv1.GetBundleReques
 
 func measured(t *testing.T) *replica {
 	t.Helper()
-	n := receipttest.Found(t, receipttest.Algorithm{
+	n := receipttest.FoundUnder(t, receipttest.Algorithm{
 		Module: []byte("a module"), Parameters: []int64{1},
 		Schema: approval.Schema{Parameters: []approval.Field{{Name: "p", Unit: "1"}},
 			Values: []approval.Field{{Name: "speed", Unit: "km/h"}}},
 		Run: func([]byte, uint64) ([]byte, uint64) { return statetest.Result(abi.CodeValid, 1), 1 },
-	})
+	}, state.RegisterSince-1) // the replica proves no register
 	n.Register("m-1")
 	capture := func(change func(*sample.Header)) receipttest.Capture {
 		return receipttest.Capture{Meter: "m-1", Samples: receipttest.Pulse(100, 4), Header: change}

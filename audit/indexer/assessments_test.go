@@ -130,7 +130,7 @@ func TestWhatMacOSAddsToADayIsNoDifference(t *testing.T) {
 
 // The files in testdata/released were written by release 0.2.0 from the same ledger.
 func TestDaysOfTheReleaseStillPassAndGainAssessments(t *testing.T) {
-	c, dir := &client{n: ledger(t)}, t.TempDir()
+	c, dir := &client{n: ledgerUnder(t, 1)}, t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("testdata/released")); err != nil {
 		t.Fatal(err)
 	}

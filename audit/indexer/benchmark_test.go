@@ -10,7 +10,7 @@ import (
 
 // BenchmarkFleet generates ten days of 200 meters, each of which measures once a day.
 func BenchmarkFleet(b *testing.B) {
-	n := receipttest.FoundUnder(b, receipttest.Height(20), 1)
+	n := receipttest.Found(b, receipttest.Height(20))
 	var captures []receipttest.Capture
 	for i := range 200 {
 		meter := fmt.Sprintf("m-%d", i)

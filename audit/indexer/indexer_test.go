@@ -21,6 +21,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/sample"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/reading/blocks"
@@ -29,7 +30,7 @@ import (
 const secondsOfDay = 86_400
 
 // found is a network whose lateness bound is a day; it begins at midnight.
-func found(t *testing.T) *receipttest.Network { return foundUnder(t, 1) }
+func found(t *testing.T) *receipttest.Network { return foundUnder(t, state.RecordVersion) }
 
 func foundUnder(t *testing.T, recordVersion uint32) *receipttest.Network {
 	speed := receipttest.Height(20)
@@ -49,7 +50,11 @@ func pulses(meter string, heights ...int16) (list []receipttest.Capture) {
 
 // ledger has measurements on four days; of the first, one comes a day and a half late, and one never.
 func ledger(t *testing.T) *receipttest.Network {
-	n := found(t)
+	return ledgerUnder(t, state.RecordVersion)
+}
+
+func ledgerUnder(t *testing.T, recordVersion uint32) *receipttest.Network {
+	n := foundUnder(t, recordVersion)
 	begin := n.NowUnix
 	n.NowUnix = begin + 3600
 	n.Measure([]int{0, 1}, append(pulses("m-1", 500, 500, 500, 500, 500, 500, 15), pulses("m-2", 800)...)...)

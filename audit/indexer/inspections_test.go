@@ -123,7 +123,7 @@ func TestDaysOfTheReleaseGainInspectionsAndKeepTheirBytes(t *testing.T) {
 	if n := uninspected(); n != 3 {
 		t.Errorf("%d days without inspections, want 3", n)
 	}
-	if err := rewrite(t, dir, &client{n: ledger(t)}); err != nil {
+	if err := rewrite(t, dir, &client{n: ledgerUnder(t, 1)}); err != nil {
 		t.Fatal(err)
 	}
 	if n := uninspected(); n != 0 {

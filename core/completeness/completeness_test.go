@@ -27,7 +27,11 @@ import (
 // ledger has five samples of m-1, with a rollover after the third, and two of
 // m-2 among them. The fourth of m-1 is a refusal.
 func ledger(t testing.TB) *receipttest.Network {
-	n := receipttest.Found(t, receipttest.Height(10))
+	return ledgerUnder(t, state.RecordVersion)
+}
+
+func ledgerUnder(t testing.TB, recordVersion uint32) *receipttest.Network {
+	n := receipttest.FoundUnder(t, receipttest.Height(10), recordVersion)
 	n.Register("m-1")
 	n.Register("m-2")
 	n.Measure([]int{0, 1}, pulse("m-1", 900), pulse("m-2", 800), pulse("m-1", 700))
@@ -328,7 +332,7 @@ func TestFormOfCompletenessIsBounded(t *testing.T) {
 
 // What another implementer must find in a complete file and in one with a gap.
 func TestCompletenessVectors(t *testing.T) {
-	n := ledger(t)
+	n := ledgerUnder(t, 1)
 	type vector struct {
 		Name   string               `json:"name"`
 		File   []byte               `json:"file"`

@@ -23,7 +23,12 @@ import (
 // block expire, and the proof of that.
 func decided(t *testing.T) (*changed, *recordv1.ProvenExpiry) {
 	t.Helper()
-	c := newChanged(t)
+	return decidedUnder(t, state.RecordVersion)
+}
+
+func decidedUnder(t *testing.T, recordVersion uint32) (*changed, *recordv1.ProvenExpiry) {
+	t.Helper()
+	c := changedUnder(t, recordVersion)
 	c.change(func(m *recordv1.NetworkConfig) { m.Limits.RawVectorRetentionNano = statetest.Second })
 	c.NowUnix += 2
 	c.Apply(c.Begin())
@@ -104,7 +109,7 @@ func TestS4_ACertifiedExpiryStillTakesAMajority(t *testing.T) {
 
 // TestGoldenExpiry fixes the proof of a decision, for another implementer.
 func TestGoldenExpiry(t *testing.T) {
-	c, p := decided(t)
+	c, p := decidedUnder(t, 1)
 	b, err := governance.EncodeExpiry(p)
 	if err != nil {
 		t.Fatal(err)

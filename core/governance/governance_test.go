@@ -30,7 +30,11 @@ type changed struct {
 }
 
 func newChanged(t *testing.T) *changed {
-	n := statetest.New(t, statetest.Options{})
+	return changedUnder(t, state.RecordVersion)
+}
+
+func changedUnder(t *testing.T, recordVersion uint32) *changed {
+	n := statetest.New(t, statetest.Options{RecordVersion: recordVersion})
 	c := &changed{Network: n, history: &recordv1.ConfigurationHistory{}}
 	c.note(0, n.Replicas...)
 	c.change(func(m *recordv1.NetworkConfig) { m.Limits.MaxMissingRanges++ })
@@ -227,7 +231,7 @@ func onlyOld(t *testing.T, c *changed) []byte {
 // TestGoldenConfigurations fixes a history of two changes, and the bundle that it
 // makes of the founding one.
 func TestGoldenConfigurations(t *testing.T) {
-	c := newChanged(t)
+	c := changedUnder(t, 1)
 	b, err := governance.Encode(c.history)
 	if err != nil {
 		t.Fatal(err)

@@ -18,7 +18,12 @@ import (
 )
 
 func newFounded(t *testing.T) *changed {
-	c := &changed{Network: statetest.New(t, statetest.Options{}), history: &recordv1.ConfigurationHistory{}}
+	return foundedUnder(t, state.RecordVersion)
+}
+
+func foundedUnder(t *testing.T, recordVersion uint32) *changed {
+	n := statetest.New(t, statetest.Options{RecordVersion: recordVersion})
+	c := &changed{Network: n, history: &recordv1.ConfigurationHistory{}}
 	c.note(0, c.Replicas...)
 	return c
 }
@@ -60,7 +65,7 @@ func (c *changed) newestBundle() *trust.Bundle {
 }
 
 func TestC8_ARecoveryDirectlyAfterAConfigurationExtendsEveryBundle(t *testing.T) {
-	c := newFounded(t)
+	c := foundedUnder(t, 1)
 	c.changeLimits()
 	end := c.Store.Head().Size
 	before := proto.CloneOf(c.history)
@@ -133,7 +138,7 @@ func TestC8_ARecoveryProvesAnUncertifiedConfiguration(t *testing.T) {
 
 // The honest change replaces two root keys and no replica, so the bundle shows only where its epoch begins.
 func TestC8_ReplacedRootKeysCannotRemoveTheOpenEpoch(t *testing.T) {
-	honest := newFounded(t)
+	honest := foundedUnder(t, 1)
 	roots := []crypto.Signer{statetest.Key("new root 0"), statetest.Key("new root 1")}
 	honest.change(func(m *recordv1.NetworkConfig) {
 		for i, root := range roots {
@@ -147,11 +152,12 @@ func TestC8_ReplacedRootKeysCannotRemoveTheOpenEpoch(t *testing.T) {
 		t.Fatalf("the recovery by the new root keys: %v", err)
 	}
 
-	skipping := newFounded(t) // its recovery has the same index as the honest one
+	skipping := foundedUnder(t, 1) // its recovery has the same index as the honest one
 	skipping.Apply(skipping.Begin())
 	skipping.Apply(skipping.Begin())
 	skipping.recover()
-	imitating := newFounded(t) // its change has the honest one's index and replicas, but no replica has cosigned it
+	// This network's change has the honest one's index and replicas, but no replica has cosigned it.
+	imitating := foundedUnder(t, 1)
 	imitating.changeLimits()
 	imitating.recover()
 

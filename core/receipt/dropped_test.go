@@ -29,7 +29,7 @@ type droppedVector struct {
 // droppedLedger returns a ledger whose newest block has a measurement, and trust bundles that differ after the block
 // before it.
 func droppedLedger(t *testing.T) (n *receipttest.Network, index uint64, bundles map[string]*trust.Bundle) {
-	n = receipttest.Found(t, receipttest.Height(1))
+	n = receipttest.FoundUnder(t, receipttest.Height(1), 1)
 	n.Register("m-1")
 	recovered := n.Clone(t)
 	end := n.Store.Head().Size

@@ -9,6 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/receipt/receipttest"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 )
 
@@ -76,7 +77,11 @@ func (liar) Run(_, input []byte, fuelLimit uint64) ([]byte, uint64, error) {
 // anew. It returns the
 // indices of their measurements.
 func ledger(t testing.TB) (n *receipttest.Network, first, second []uint64) {
-	n = receipttest.Found(t, algorithm())
+	return ledgerUnder(t, state.RecordVersion)
+}
+
+func ledgerUnder(t testing.TB, recordVersion uint32) (n *receipttest.Network, first, second []uint64) {
+	n = receipttest.FoundUnder(t, algorithm(), recordVersion)
 	n.Accept(n.Sign(sumTable(n.Network, "br"), statetest.Body()))
 	n.NowUnix += 60
 	n.NationalTable = "br"

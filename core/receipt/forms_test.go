@@ -118,7 +118,7 @@ func unhex(s string) []byte {
 // What is refused, and its neighbours that are not, for whoever writes a reader
 // of these formats.
 func TestFormVectors(t *testing.T) {
-	n, first, _ := ledger(t)
+	n, first, _ := ledgerUnder(t, 1)
 	f := &forms{T: t}
 	f.messages()
 	f.headers(n.Store.Leaves[first[2]])

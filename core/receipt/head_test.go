@@ -12,7 +12,7 @@ import (
 // What a gateway gives a meter (GetHead): a proof of the newest block's header
 // record, the last leaf of the certificate's tree.
 func TestHeadVector(t *testing.T) {
-	n, _, _ := ledger(t)
+	n, _, _ := ledgerUnder(t, 1)
 	last := uint64(len(n.Store.Leaves) - 1)
 	leaf := n.Store.Leaves[last]
 	proof, err := tlog.NewProof(leaf, last, n.Path(last), n.Newest())

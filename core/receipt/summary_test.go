@@ -15,7 +15,7 @@ import (
 // The vectors let another implementer check a receipt and a bundle: the trust
 // bundle accepts both, and the JSON files say what each step finds and holds.
 func TestGoldenVectors(t *testing.T) {
-	n, first, _ := ledger(t)
+	n, first, _ := ledgerUnder(t, 1)
 	text := n.Receipt(first[2])
 	b := n.Bundle(first[2])
 	b.Module = algorithm().Module
@@ -35,7 +35,7 @@ func TestGoldenVectors(t *testing.T) {
 
 // The vector of a bundle with what became of the measurement since.
 func TestGoldenStanding(t *testing.T) {
-	n, first, _ := ledger(t)
+	n, first, _ := ledgerUnder(t, 1)
 	captured := n.NowUnix * statetest.Second
 	n.NowUnix += 86_400
 	n.Apply(n.Begin())

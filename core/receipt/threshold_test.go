@@ -35,7 +35,7 @@ func foundWithBody(t *testing.T, keys []crypto.Signer, threshold int) *receiptte
 		body.Keys = append(body.Keys, statetest.Tagged(signature.Ed25519, key))
 	}
 	slices.SortFunc(body.Keys, bytes.Compare)
-	n := receipttest.Found(t, algorithm())
+	n := receipttest.FoundUnder(t, algorithm(), state.ResponsibleSince-1) // either body may decide on any meter
 	n.Config.NotifiedBodies = append(n.Config.NotifiedBodies, body)
 	n.Store = statetest.NewStore()
 	n.Apply(must(state.Genesis(n.GenesisRecords(), n.NowUnix*statetest.Second, state.Options{})))

@@ -118,7 +118,7 @@ func (r repeatable) Sign(_ io.Reader, digest []byte, opts crypto.SignerOpts) ([]
 // Whoever writes a verifier checks it with these; the one in Python does.
 func TestVerdictVectors(t *testing.T) {
 	to := &verdictVectors{Trust: map[string]string{"": ""}}
-	n, first, second := ledger(t)
+	n, first, second := ledgerUnder(t, 1)
 	v := (&verdicts{T: t, Network: n, to: to}).as("network")
 	v.goodOnes(first, second)
 	v.badReceipts(first[2])
@@ -127,7 +127,7 @@ func TestVerdictVectors(t *testing.T) {
 	v.forgeries()
 	v.liars()
 	v.reconfigured(first[2])
-	(&verdicts{T: t, Network: receipttest.Found(t, algorithm()), to: to}).as("since").since()
+	(&verdicts{T: t, Network: receipttest.FoundUnder(t, algorithm(), 1), to: to}).as("since").since()
 	golden.JSON(t, "receipts/verdicts.json", to)
 	golden.Text(t, "causes.txt", digestText.ReplaceAllString(string(to.causes), "HASH"))
 }
@@ -366,7 +366,7 @@ func (v *verdicts) undecided(index uint64) {
 	v.to.Trust["ended"] = string(ended.Bytes())
 	v.add("the trust bundle ends before", "ended", v.Receipt(index), receipt.Undecidable, receipt.StepCertificate)
 	v.add("no trust bundle", "", v.Receipt(index), receipt.Undecidable, receipt.StepCertificate)
-	stranger := statetest.New(v.T, statetest.Options{Organisations: 5})
+	stranger := statetest.New(v.T, statetest.Options{Organisations: 5, RecordVersion: 1})
 	p, err := state.PolicyOf(stranger.Config, stranger.ID)
 	v.check(err)
 	b2, err := trust.New(trust.Epoch{Policy: p})

@@ -25,8 +25,9 @@ type canary struct {
 	expectation *recordv1.CanaryExpectation
 }
 
+// newCanary uses record version 1, under which a reveal needs no proofs.
 func newCanary(t *testing.T) *canary {
-	n := statetest.New(t, statetest.Options{})
+	n := statetest.New(t, statetest.Options{RecordVersion: 1})
 	config := proto.CloneOf(n.Config)
 	config.Header = n.Header(record.SubjectNetwork)
 	config.NotifiedBodies = append(config.NotifiedBodies, &recordv1.NotifiedBody{

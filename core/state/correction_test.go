@@ -180,7 +180,7 @@ func TestS4_WhatNoCorrectionTouches(t *testing.T) {
 	forged.Height++
 	refuseStatement(t, n, n.Sign(forged, statetest.Body()), reason.UnknownBlock)
 
-	old, m := ready(t) // under record version 1
+	old, m := readyUnder(t, 1)
 	broken = old.Accept(status(old, m, recordv1.MeterAction_METER_ACTION_SEAL_BROKEN, 0))
 	refuseStatement(t, old, old.Sign(old.Correction(m.ID, broken), statetest.Body()), reason.NotCanonical)
 	refuseStatement(t, old, old.Sign(old.Doubt("meter/"+m.ID), statetest.Body()), reason.NotCanonical)
@@ -233,7 +233,7 @@ func TestS4_ACompromisedKeyOutlivesACorrectedSeal(t *testing.T) {
 	if got := standingNow(t, n, m); got != state.MeterBarred {
 		t.Errorf("the meter is %s", got)
 	}
-	old, m := ready(t) // under record version 1 a barred meter takes no second bar
+	old, m := readyUnder(t, 1) // under record version 1 a barred meter takes no second bar
 	old.Accept(status(old, m, recordv1.MeterAction_METER_ACTION_SEAL_BROKEN, 0))
 	refuseStatement(t, old, status(old, m, recordv1.MeterAction_METER_ACTION_KEY_COMPROMISED, 0), reason.InvalidStatement)
 }

@@ -17,7 +17,7 @@ import (
 func TestS3_AnyOrderWithinTheLimit(t *testing.T) {
 	for seed := uint64(1); seed <= 20; seed++ {
 		random := rand.New(rand.NewPCG(seed, 11))
-		n, m := ready(t)
+		n, m := readyUnder(t, 1)
 		n.Verifier = yes{}
 		const total = 70 // three counter pages
 		captures := make([]*statetest.Capture, total)

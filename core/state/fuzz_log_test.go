@@ -19,7 +19,11 @@ import (
 
 // scripted is a network with an approved module and the three meters of a script.
 func scripted(tb testing.TB) (*statetest.Network, *statetest.Script) {
-	n := statetest.New(tb, statetest.Options{})
+	return scriptedUnder(tb, state.RecordVersion)
+}
+
+func scriptedUnder(tb testing.TB, recordVersion uint32) (*statetest.Network, *statetest.Script) {
+	n := statetest.New(tb, statetest.Options{RecordVersion: recordVersion})
 	n.Approve()
 	return n, statetest.NewScript(n, nil)
 }
@@ -263,7 +267,8 @@ func (p *played) sound(t *testing.T) {
 // restarted replica, an auditor and a follower would: all reach one root, one
 // state and one digest of statements.
 func FuzzLog(f *testing.F) {
-	n, script := scripted(f)
+	first, firstScript := scriptedUnder(f, 1)
+	newest, newestScript := scripted(f)
 	for _, data := range scripts(12) {
 		f.Add(data)
 	}
@@ -271,11 +276,12 @@ func FuzzLog(f *testing.F) {
 		if len(data) > 256 {
 			return
 		}
-		p := play(t, n, script, data)
-		p.sound(t)
-		p.again(t, false, true)
-		p.again(t, true, false)
-		p.replays(t)
+		for _, p := range []*played{play(t, first, firstScript, data), play(t, newest, newestScript, data)} {
+			p.sound(t)
+			p.again(t, false, true)
+			p.again(t, true, false)
+			p.replays(t)
+		}
 	})
 }
 

@@ -11,7 +11,7 @@ import (
 // TestGolden fixes a small ledger to the byte: every leaf, every root, and the
 // state that it ends in.
 func TestGolden(t *testing.T) {
-	n := statetest.New(t, statetest.Options{Organisations: 1})
+	n := statetest.New(t, statetest.Options{Organisations: 1, RecordVersion: 1})
 	n.Approve()
 	m := n.Register("meter-1")
 	n.NowUnix += 3

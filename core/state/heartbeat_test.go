@@ -132,7 +132,7 @@ func TestS2_HeartbeatOfAnEndedMeter(t *testing.T) {
 
 // Heartbeats come alone, up to 1,024 at once, and each is decided for itself.
 func TestS1_HeartbeatsAreASubmissionOfTheirOwn(t *testing.T) {
-	n, m := ready(t)
+	n, m := readyUnder(t, 1)
 	other := n.RegisterWith("meter-2", statetest.P256Key("m2"))
 	forged := *m
 	forged.Key = statetest.Key("stranger")

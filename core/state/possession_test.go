@@ -42,7 +42,7 @@ func TestN1_NobodyRegistersAKeyThatTheyDoNotHold(t *testing.T) {
 
 // C6: whoever is new in a configuration has signed it, each key that it names.
 func TestC6_EveryNewKeySignsTheConfiguration(t *testing.T) {
-	n := statetest.New(t, statetest.Options{})
+	n := statetest.New(t, statetest.Options{RecordVersion: 1})
 	joining := statetest.NewReplica("replica-04", "org-04")
 	n.Accept(n.Sign(withOrganisation(n, "org-04"), statetest.Root("org-00"), statetest.Root("org-01"),
 		statetest.Root("org-02"), statetest.Root("org-04")))

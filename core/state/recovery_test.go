@@ -113,7 +113,11 @@ func tryRecovery(n *statetest.Network, leaf []byte) (state.Outcome, *state.Seale
 
 // stuck is a network whose head nobody certifies any more.
 func stuck(t testing.TB) (*statetest.Network, *statetest.Meter) {
-	n, m := ready(t)
+	return stuckUnder(t, state.RecordVersion)
+}
+
+func stuckUnder(t testing.TB, recordVersion uint32) (*statetest.Network, *statetest.Meter) {
+	n, m := readyUnder(t, recordVersion)
 	n.AcceptCaptures(m.Capture())
 	n.Apply(n.Begin())
 	return n, m
@@ -343,7 +347,7 @@ func TestC8_FollowersReplayARecovery(t *testing.T) {
 
 // TestGoldenRecovery fixes the lock of a survivor and the recovery that carries it.
 func TestGoldenRecovery(t *testing.T) {
-	n, _ := stuck(t)
+	n, _ := stuckUnder(t, 1)
 	lock := lockOf(n, 0)
 	leaf := signRecovery(n, recoveryOf(n, 1, lock))
 	outcome, sealed := tryRecovery(n, leaf)

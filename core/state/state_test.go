@@ -18,7 +18,12 @@ const second = statetest.Second
 // ready is a network with an approved module and a registered meter.
 func ready(t testing.TB) (*statetest.Network, *statetest.Meter) {
 	t.Helper()
-	n := statetest.New(t, statetest.Options{})
+	return readyUnder(t, state.RecordVersion)
+}
+
+func readyUnder(t testing.TB, recordVersion uint32) (*statetest.Network, *statetest.Meter) {
+	t.Helper()
+	n := statetest.New(t, statetest.Options{RecordVersion: recordVersion})
 	n.Approve()
 	m := n.Register("meter-1")
 	return n, m
@@ -118,7 +123,7 @@ func TestP256MeterAndRefusedResult(t *testing.T) {
 // A failing read must stop the block, never decide an outcome: every kind of
 // record, with each of its reads failing once.
 func TestReadErrorsAreNotOutcomes(t *testing.T) {
-	n, m := ready(t)
+	n, m := readyUnder(t, 1)
 	n.KeepRawVectors(second)
 	n.NowUnix += 2
 	m.Capture() // lost: the next leaves a gap

@@ -283,7 +283,7 @@ func TestS4_Approvals(t *testing.T) {
 }
 
 func TestS4_Meters(t *testing.T) {
-	n, m := ready(t)
+	n, m := readyUnder(t, 1)
 	register := func(change func(*recordv1.MeterRegistration)) []byte {
 		r := n.MeterRegistration("meter-2", statetest.Key("m2"))
 		change(r)

@@ -14,7 +14,7 @@ import (
 )
 
 func TestS4_Tables(t *testing.T) {
-	n := statetest.New(t, statetest.Options{})
+	n := statetest.New(t, statetest.Options{RecordVersion: 1})
 	n.Accept(n.Sign(n.Table("br"), statetest.Body()))
 	n.NowUnix += 3600
 	refuseStatement(t, n, n.Sign(n.Table("br"), statetest.Root("org-00")), reason.NotAuthorised)

@@ -34,7 +34,7 @@ var laterForms = map[string]func(c *recordv1.NetworkConfig){
 func TestC5_LaterFormsNeedTheirRecordVersion(t *testing.T) {
 	majority := []crypto.Signer{statetest.Root("org-00"), statetest.Root("org-01"), statetest.Root("org-02")}
 	for name, change := range laterForms {
-		n := statetest.New(t, statetest.Options{})
+		n := statetest.New(t, statetest.Options{RecordVersion: 1})
 		for _, version := range []uint32{1, 2} {
 			c := nextConfig(n)
 			c.RecordVersion = version

@@ -55,7 +55,7 @@ func withhold(b *ledgerv1.StreamBlocksResponse) {
 }
 
 func TestS6_FollowerFindsAWithheldStatement(t *testing.T) {
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	c, err := stream(t, l, networkID(l), withhold)
 	var replay *state.ReplayError
 	if !errors.As(err, &replay) || !strings.Contains(err.Error(), "admin") {
@@ -81,7 +81,7 @@ func TestS6_FollowerFindsAWithheldStatement(t *testing.T) {
 // A leader that is not followed by its peers can order what it likes; it cannot
 // certify it.
 func TestForgedLeader(t *testing.T) {
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	var foreign []byte
 	l.Do(func(n *statetest.Network) {
 		// What the leader would like to be true, signed by itself.
@@ -191,7 +191,7 @@ func TestForgedLeader(t *testing.T) {
 
 // A certificate is not owed for every block: a later one covers it.
 func TestLaterCertificateCoversEarlierBlocks(t *testing.T) {
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	last := l.Height()
 	c, err := stream(t, l, networkID(l), func(b *ledgerv1.StreamBlocksResponse) {
 		if b.Height != last {
@@ -204,7 +204,8 @@ func TestLaterCertificateCoversEarlierBlocks(t *testing.T) {
 }
 
 func TestOtherNetworkIsFoundAtItsFirstBlock(t *testing.T) {
-	l, other := populated(t), ledgertest.New(t, statetest.Options{Organisations: 7})
+	l := populatedUnder(t, replayedVersion)
+	other := ledgertest.New(t, statetest.Options{Organisations: 7, RecordVersion: replayedVersion})
 	_, err := stream(t, other, networkID(l), func(b *ledgerv1.StreamBlocksResponse) { b.Certificate = nil })
 	if reason.Of(err) != reason.WrongNetwork {
 		t.Errorf("uncertified blocks of another network: %v", err)
@@ -227,7 +228,7 @@ type reconfiguration struct {
 // or by one that stays.
 func reconfigured(t *testing.T, joiningSigns bool) *reconfiguration {
 	t.Helper()
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	r := &reconfiguration{Ledger: l, joining: statetest.NewReplica("replica-04", "org-03")}
 	l.Do(func(n *statetest.Network) {
 		n.Accept(n.Sign(n.Registration(r.joining.Node, 1, digest.Zero), statetest.Root("org-03"), r.joining.Key))
@@ -396,7 +397,7 @@ func TestC6_FollowerWantsBothQuorums(t *testing.T) {
 // A network that a later build founded ends a follower: no other replica would help. Whoever shows the founding of
 // another network says nothing about this one.
 func TestC5_ALaterFoundingCountsForItsOwnNetworkAlone(t *testing.T) {
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	founding, err := record.Parse(statement(l.Block(0)).GetRecord())
 	if err != nil {
 		t.Fatal(err)

@@ -33,10 +33,18 @@ func within(t *testing.T) context.Context {
 	return ctx
 }
 
+// replayedVersion is the last record version under which a follower replays the ledger from its genesis block.
+const replayedVersion = state.RegisterSince - 1
+
 // populated has an approval, a meter and some measurements.
 func populated(t *testing.T) *ledgertest.Ledger {
 	t.Helper()
-	l := ledgertest.New(t, statetest.Options{})
+	return populatedUnder(t, state.RecordVersion)
+}
+
+func populatedUnder(t *testing.T, recordVersion uint32) *ledgertest.Ledger {
+	t.Helper()
+	l := ledgertest.New(t, statetest.Options{RecordVersion: recordVersion})
 	l.Do(func(n *statetest.Network) {
 		n.Approve()
 		m := n.Register("meter-01")
@@ -96,7 +104,7 @@ func mustSee(t *testing.T, f *Follower, l *ledgertest.Ledger) *Snapshot {
 }
 
 func TestFollowsWhatIsCertified(t *testing.T) {
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	f := open(t, l, l.Serve(t, "replica"))
 	if _, err := f.Snapshot(); reason.Of(err) != reason.NotReady || rpcerror.Delay(err) == 0 {
 		t.Errorf("before the first block: %v", err)
@@ -130,7 +138,7 @@ func TestFollowsWhatIsCertified(t *testing.T) {
 }
 
 func TestFailover(t *testing.T) {
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	held := make(chan struct{})
 	for _, c := range []struct {
 		name string
@@ -213,7 +221,7 @@ func TestReadsTryAnotherReplica(t *testing.T) {
 // A machine that takes connections and says nothing, as behind a network that
 // drops packets, holds neither the stream nor the readiness nor a submission.
 func TestABlackHoleIsLeft(t *testing.T) {
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	hole, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -248,7 +256,7 @@ func TestABlackHoleIsLeft(t *testing.T) {
 }
 
 func TestReadyAtTheCertifiedHeight(t *testing.T) {
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	bad := l.Serve(t, "boaster", func(r *ledgertest.Replica) { r.Exaggerate = 1 << 40 })
 	f := open(t, l, bad, l.Serve(t, "honest"))
 	f.quiet = 100 * time.Millisecond
@@ -269,7 +277,7 @@ func TestReadyAtTheCertifiedHeight(t *testing.T) {
 // A replica that hands a submission on says who leads, and the next one goes there
 // at once: until that one is gone, or a name is nobody's here.
 func TestSubmissionsGoToWhoLeads(t *testing.T) {
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	var nodes []statetest.Replica
 	l.Do(func(n *statetest.Network) { nodes = n.Replicas })
 	var leader atomic.Value // the node id that a replica names
@@ -335,7 +343,7 @@ func TestSubmissionsGoToWhoLeads(t *testing.T) {
 }
 
 func TestN1_RegistryFollowsTheLedger(t *testing.T) {
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	var gateway statetest.Node
 	l.Do(func(n *statetest.Network) { gateway = n.Gateway })
 	own := l.TLS(t, gateway)

@@ -20,7 +20,7 @@ import (
 // piece by piece: whatever the follower publishes is the ledger's, block, state
 // and certificate; what differs ends the stream.
 func FuzzForgedBlock(f *testing.F) {
-	l := ledgertest.New(f, statetest.Options{})
+	l := ledgertest.New(f, statetest.Options{RecordVersion: replayedVersion})
 	var refs []state.BlockRef
 	var id digest.Digest
 	l.Do(func(n *statetest.Network) {

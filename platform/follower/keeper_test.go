@@ -93,7 +93,7 @@ func replayed(t *testing.T, l *ledgertest.Ledger) []byte {
 // A start goes on from the kept state: no block below is asked for, and what
 // comes of it is to the bit what a replay from the genesis block gives.
 func TestRestartContinuesFromTheKeptState(t *testing.T) {
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	path := filepath.Join(t.TempDir(), "ledger.state")
 	keep(t, l, path)
 	before := l.Height()
@@ -127,7 +127,7 @@ func TestRestartContinuesFromTheKeptState(t *testing.T) {
 
 // On a ledger where nothing happens the kept state serves at once.
 func TestKeptStateServesAnIdleLedger(t *testing.T) {
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	path := filepath.Join(t.TempDir(), "ledger.state")
 	keep(t, l, path)
 	f, _ := keeping(t, l, path, l.Serve(t, "replica", func(r *ledgertest.Replica) {
@@ -150,9 +150,9 @@ func TestKeptStateServesAnIdleLedger(t *testing.T) {
 // Whatever is wrong with the file is said, and the ledger is read from its
 // genesis block; the file is then replaced.
 func TestKeptStateIsUsedWholeOrNotAtAll(t *testing.T) {
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	good := replayed(t, l)
-	foreign := ledgertest.New(t, statetest.Options{Organisations: 7})
+	foreign := ledgertest.New(t, statetest.Options{Organisations: 7, RecordVersion: replayedVersion})
 	later := append([]byte("lacre/follower-state/v9\n"), good[len(keptMagic):]...)
 	for name, c := range map[string]struct{ file, says string }{
 		"empty":                 {"", "not a kept state"},
@@ -187,7 +187,7 @@ func TestKeptStateIsUsedWholeOrNotAtAll(t *testing.T) {
 
 // No bit of the file can flip and be taken for the ledger's.
 func TestKeptStateWithAFlippedBit(t *testing.T) {
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	good := replayed(t, l)
 	if _, _, err := decode(good, networkID(l), signature.Direct{}); err != nil {
 		t.Fatal(err)
@@ -204,7 +204,7 @@ func TestKeptStateWithAFlippedBit(t *testing.T) {
 // Beyond accidents: with the digest made right again, what does not fit together
 // is refused too.
 func TestKeptStateFitsTogether(t *testing.T) {
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	of := func() (*Snapshot, *tlog.Range) {
 		s, tree, err := decode(replayed(t, l), networkID(l), signature.Direct{})
 		if err != nil {
@@ -262,7 +262,7 @@ func TestKeepingFails(t *testing.T) {
 	lost := errors.New("disk full")
 	for name, persists := range map[string]bool{"lost": false, "persisted, and the reply lost": true} {
 		t.Run(name, func(t *testing.T) {
-			l := populated(t)
+			l := populatedUnder(t, replayedVersion)
 			dir := t.TempDir()
 			path := filepath.Join(dir, "ledger.state")
 			keep(t, l, path)
@@ -305,7 +305,7 @@ func TestKeepingFails(t *testing.T) {
 
 // While it runs, the state is kept every so many blocks.
 func TestKeepsWhileItRuns(t *testing.T) {
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	f, _ := keeping(t, l, filepath.Join(t.TempDir(), "ledger.state"), l.Serve(t, "replica"))
 	f.keeper.every, f.keeper.atMost = 2, 0
 	written := make(chan []byte, 64)
@@ -325,7 +325,7 @@ func TestKeepsWhileItRuns(t *testing.T) {
 // A state that replicas contradict is dropped, if one of those must be honest;
 // and then the ledger is read from its genesis block.
 func TestContradictedStateIsDropped(t *testing.T) {
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	c, err := stream(t, l, networkID(l), func(*ledgerv1.StreamBlocksResponse) {})
 	if err != nil {
 		t.Fatal(err)
@@ -393,7 +393,7 @@ func TestContradictedStateIsDropped(t *testing.T) {
 
 // One liar of four does not make a follower read everything again.
 func TestOneLiarDoesNotCostTheKeptState(t *testing.T) {
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	path := filepath.Join(t.TempDir(), "ledger.state")
 	keep(t, l, path)
 	l.Do(func(n *statetest.Network) { n.Register("meter-02") })
@@ -426,7 +426,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 // FuzzKeptState gives the decoder what a disk may hold: what it reads, it writes
 // as the same bytes, and the certificate in it is of its head.
 func FuzzKeptState(f *testing.F) {
-	l := ledgertest.New(f, statetest.Options{})
+	l := ledgertest.New(f, statetest.Options{RecordVersion: replayedVersion})
 	var id digest.Digest
 	l.Do(func(n *statetest.Network) {
 		n.Approve()

@@ -290,7 +290,7 @@ func TestAnUnconfirmedHeadIsNotAStart(t *testing.T) {
 }
 
 func TestAFollowerFetchesOnDemandOnceTheVersionIsRaised(t *testing.T) {
-	l := populated(t)
+	l := populatedUnder(t, 1)
 	r := l.Serve(t, "replica")
 	f := open(t, l, r)
 	f.FetchOnDemand()

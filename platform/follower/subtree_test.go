@@ -19,7 +19,7 @@ import (
 // mixed is a ledger whose newest block has statements between its measurements.
 func mixed(t *testing.T) *ledgertest.Ledger {
 	t.Helper()
-	l := populated(t)
+	l := populatedUnder(t, replayedVersion)
 	l.Do(func(n *statetest.Network) {
 		m := n.Register("meter-02")
 		n.AcceptCaptures(m.Capture(), m.Capture(), m.Capture(), m.Capture(), m.Capture())
@@ -156,7 +156,7 @@ func TestS6_LyingSubtreesAreRefused(t *testing.T) {
 // certificate.
 func BenchmarkBlock(b *testing.B) {
 	const measurements = 512
-	l := ledgertest.New(b, statetest.Options{})
+	l := ledgertest.New(b, statetest.Options{RecordVersion: replayedVersion})
 	l.Do(func(n *statetest.Network) {
 		n.Approve()
 		m := n.Register("meter-01")

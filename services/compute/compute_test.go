@@ -25,6 +25,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/core/signature"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	"github.com/lacre-metrology/lacre/core/tlog"
 	computev1 "github.com/lacre-metrology/lacre/gen/lacre/compute/v1"
@@ -68,9 +69,15 @@ func read(t *testing.T, name string) []byte {
 
 func newBench(t *testing.T, replicas ...func(*ledgertest.Replica)) *bench {
 	t.Helper()
+	return benchUnder(t, state.RecordVersion, replicas...)
+}
+
+func benchUnder(t *testing.T, recordVersion uint32, replicas ...func(*ledgertest.Replica)) *bench {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	t.Cleanup(cancel)
-	b := &bench{t: t, ctx: ctx, module: read(t, "constant.wasm"), ledger: ledgertest.New(t, statetest.Options{})}
+	ledger := ledgertest.New(t, statetest.Options{RecordVersion: recordVersion})
+	b := &bench{t: t, ctx: ctx, module: read(t, "constant.wasm"), ledger: ledger}
 	dir := t.TempDir()
 	var gateway statetest.Node
 	b.ledger.Do(func(n *statetest.Network) {
@@ -575,7 +582,7 @@ func TestForgedLeader(t *testing.T) {
 			return nil
 		}
 	}
-	b := newBench(t, lie, func(*ledgertest.Replica) {})
+	b := benchUnder(t, state.RegisterSince-1, lie, func(*ledgertest.Replica) {}) // the start replays every block
 	if len(forged) == 0 {
 		t.Fatal("the forged leader was never asked")
 	}

@@ -35,13 +35,10 @@ func TestPlaceIsForWhoMayReadTheMeter(t *testing.T) {
 	expect("on an open network",
 		map[string]bool{"": false, b.meter.ID: true, "relay": true, "another": true, "checker": true})
 	b.do(func(n *statetest.Network) {
-		n.Config.RecordVersion = 2
-		for range 2 { // the first raises the version, the second is judged by it
-			n.Config.Header = n.Header(record.SubjectNetwork)
-			n.Accept(n.Sign(n.Config, statetest.Root("org-00"), statetest.Root("org-01"), statetest.Root("org-02")))
-			n.Apply(n.Begin()) // certified by both quorums, which are one
-			n.Config.Visibility = []*recordv1.Visibility{{Audience: recordv1.Audience_AUDIENCE_CONCERNED}}
-		}
+		n.Config.Header = n.Header(record.SubjectNetwork)
+		n.Config.Visibility = []*recordv1.Visibility{{Audience: recordv1.Audience_AUDIENCE_CONCERNED}}
+		n.Accept(n.Sign(n.Config, statetest.Root("org-00"), statetest.Root("org-01"), statetest.Root("org-02")))
+		n.Apply(n.Begin()) // certified by both quorums, which are one
 	})
 	b.follows(t)
 	expect("on a closed network",

@@ -44,8 +44,12 @@ type Network struct {
 	raw       map[uint64][]byte // raw vectors by the index of the measurement
 }
 
-// Found creates a network of four organisations and approves the algorithm. Two organisations must endorse.
-func Found(t testing.TB, algorithm Algorithm) *Network { return FoundUnder(t, algorithm, 1) }
+// Found creates a network of four organisations at the newest record version, and approves the algorithm. Two
+// organisations must endorse.
+func Found(t testing.TB, algorithm Algorithm) *Network {
+	t.Helper()
+	return FoundUnder(t, algorithm, state.RecordVersion)
+}
 
 // FoundUnder is like Found but uses the given record version.
 func FoundUnder(t testing.TB, algorithm Algorithm, recordVersion uint32) *Network {

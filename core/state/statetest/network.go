@@ -50,7 +50,7 @@ type Options struct {
 	Organisations int // number of organisations, each with one replica and one endorser; 0 means 4
 	Limits        *recordv1.Limits
 	Policy        policy.Policy // the zero value requires any 2 organisations, or 1 if there is only one
-	RecordVersion uint32        // record version of the genesis block; 0 means version 1, which every build supports
+	RecordVersion uint32        // record version of the genesis block; 0 means the newest
 	Ordering      recordv1.Ordering
 }
 
@@ -69,6 +69,8 @@ type Network struct {
 	Approval  digest.Digest // statement digest of the approval in force
 	NowUnix   int64         // timestamp for the next certificate, in seconds
 	Verifier  signature.Verifier
+
+	CompactTree bool // later blocks store the register's tree as a replica does; see state.Options
 }
 
 // Key derives an Ed25519 key from a name.
@@ -119,7 +121,7 @@ func New(tb testing.TB, o Options) *Network {
 			MaxMissingRanges: 8, MaxUncertifiedBlocks: 8,
 		}
 	}
-	o.RecordVersion = cmp.Or(o.RecordVersion, 1)
+	o.RecordVersion = cmp.Or(o.RecordVersion, state.RecordVersion)
 	n := &Network{
 		TB: tb, Store: NewStore(), NowUnix: GenesisUnix, Policy: o.Policy,
 		Gateway: Node{ID: "gateway-00", Organisation: OrganisationID(0), Role: recordv1.Role_ROLE_GATEWAY,
@@ -292,7 +294,9 @@ func (n *Network) ApproveAnother(name string) digest.Digest {
 	return other.Algorithm
 }
 
-func (n *Network) options() state.Options { return state.Options{Verifier: n.Verifier} }
+func (n *Network) options() state.Options {
+	return state.Options{Verifier: n.Verifier, CompactTree: n.CompactTree}
+}
 
 func (n *Network) must(err error) {
 	n.TB.Helper()

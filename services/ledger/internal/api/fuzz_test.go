@@ -140,13 +140,17 @@ func replicate(f testing.TB, o statetest.Options) *replicated {
 // serving is a server over a ledger of two meters: the counters of one are
 // ordinary, those of the other begin high. The newest block is certified.
 func serving(f testing.TB) (*Server, *statetest.Network, *statetest.Batch) {
+	return servingUnder(f, state.RecordVersion)
+}
+
+func servingUnder(f testing.TB, recordVersion uint32) (*Server, *statetest.Network, *statetest.Batch) {
 	must := func(err error) {
 		f.Helper()
 		if err != nil {
 			f.Fatal(err)
 		}
 	}
-	r := replicate(f, statetest.Options{})
+	r := replicate(f, statetest.Options{RecordVersion: recordVersion})
 	n := r.Network
 	submit := func(records, raw [][]byte) { r.apply(&replicav1.Submission{Records: records, RawVectors: raw}) }
 	submit([][]byte{n.SignApproval(n.Terms(), statetest.Body(), statetest.Maker())}, nil)

@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/sample"
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	"github.com/lacre-metrology/lacre/core/wire"
 	replicav1 "github.com/lacre-metrology/lacre/gen/lacre/replica/v1"
@@ -64,7 +65,11 @@ func FuzzPointer(f *testing.F) {
 // scripted is a replica with an approved module and the three meters of a script;
 // its process has ended, so that its directory can be copied.
 func scripted(t testing.TB) (*replica, *statetest.Script) {
-	r := newReplica(t, statetest.New(t, statetest.Options{}))
+	return scriptedUnder(t, state.RecordVersion)
+}
+
+func scriptedUnder(t testing.TB, recordVersion uint32) (*replica, *statetest.Script) {
+	r := newReplica(t, statetest.New(t, statetest.Options{RecordVersion: recordVersion}))
 	r.n.Approve()
 	script := statetest.NewScript(r.n, nil)
 	r.fetch = each(r, r.serve(nil))
@@ -202,7 +207,7 @@ func (r *replica) mirror(data []byte) string {
 // batches, with restarts and crashes between them. Both have the ledger of the
 // mirror: each root, each state value, each outcome, each entry's digest.
 func FuzzBatchings(f *testing.F) {
-	base, script := scripted(f)
+	base, script := scriptedUnder(f, state.RegisterSince-1) // later versions leave some outcomes open
 	random := rand.New(rand.NewPCG(scriptSeed, 0))
 	for range 12 {
 		life, batching := make([]byte, 20+random.IntN(120)), make([]byte, 6)

@@ -57,6 +57,7 @@ func (l ledgerOf) RootAt(size uint64) (digest.Digest, error) {
 
 func newReplica(t testing.TB, n *statetest.Network) *replica {
 	t.Helper()
+	n.CompactTree = true // so that both store the same bytes
 	r := &replica{t: t, n: n, dir: t.TempDir()}
 	block, err := GenesisBlock(&recordv1.Genesis{Records: n.GenesisRecords(),
 		BlockTimeUnixNano: statetest.GenesisUnix * statetest.Second})
@@ -194,7 +195,12 @@ func (r *replica) same() {
 // ready is a replica of a network with an approved module and a meter.
 func ready(t *testing.T) (*replica, *statetest.Meter) {
 	t.Helper()
-	r := newReplica(t, statetest.New(t, statetest.Options{}))
+	return readyUnder(t, state.RecordVersion)
+}
+
+func readyUnder(t *testing.T, recordVersion uint32) (*replica, *statetest.Meter) {
+	t.Helper()
+	r := newReplica(t, statetest.New(t, statetest.Options{RecordVersion: recordVersion}))
 	n := r.n
 	r.submit([][]byte{n.SignApproval(n.Terms(), statetest.Body(), statetest.Maker())}, nil)
 	value, err := state.GetAlgorithm(n.Store, n.Algorithm)

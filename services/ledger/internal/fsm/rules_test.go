@@ -175,6 +175,7 @@ func TestC5_SubmissionsOfAnyShape(t *testing.T) {
 		want := r.n.Submit(s.GetRecords(), s.GetRawVectors())
 		applied := r.apply(data)
 		r.same()
+		r.n.Resolve(applied.Results[0])
 		for i := range want {
 			if applied.Results[0][i] != want[i] {
 				t.Errorf("%s: record %d is %+v, want %+v", name, i, applied.Results[0][i], want[i])
@@ -276,7 +277,7 @@ func TestC5_NamedVersionThatIsUnknownStopsTheNode(t *testing.T) {
 // testdata/entry-v1 is an entry of version 1 as it was ordered when version 1
 // was new. Whatever versions follow, it makes the same block.
 func TestC5_OldVersionsReplay(t *testing.T) {
-	r, m := ready(t)
+	r, m := readyUnder(t, 1)
 	r.n.NowUnix += 7
 	batch := r.n.Batch(m.Capture(), m.Capture())
 	data := r.entry(&replicav1.Submission{Records: batch.Records(), RawVectors: batch.Raw})

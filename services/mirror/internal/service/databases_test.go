@@ -260,7 +260,7 @@ func TestReaderIdleInATransaction(t *testing.T) {
 // The views of earlier builds name each approval, so they must be replaced at the next renewal.
 func TestRenewalAfterAnUpgrade(t *testing.T) {
 	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
-		w, kind := newWorld(t, db, statetest.Options{}), "sqlite"
+		w, kind := newWorld(t, db, statetest.Options{RecordVersion: dumpedVersion}), "sqlite"
 		if db.Config.Postgres != "" {
 			kind = "postgres"
 		}

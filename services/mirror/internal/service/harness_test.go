@@ -54,11 +54,11 @@ type world struct {
 	meters map[string]*statetest.Meter
 }
 
+// dumpedVersion is the record version of the ledgers from which the databases in testdata were written.
+const dumpedVersion = 5
+
 func newWorld(tb testing.TB, db *dbtest.Database, o statetest.Options) *world {
 	tb.Helper()
-	if o.RecordVersion == 0 {
-		o.RecordVersion = state.RegisterSince
-	}
 	w := &world{Ledger: ledgertest.New(tb, o), tb: tb, db: db, meters: map[string]*statetest.Meter{},
 		config: mirror.Config{Database: db.Config, Trust: filepath.Join(tb.TempDir(), "trust")}}
 	w.Do(func(n *statetest.Network) {

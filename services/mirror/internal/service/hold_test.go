@@ -403,7 +403,10 @@ func TestADroppedSiteCorrectionCausesNoTicket(t *testing.T) {
 
 // The files in testdata are dumps of databases that commit 04529bb8 wrote. Their job has not read the last vehicle.
 func TestUpgradeFromVersion4(t *testing.T) {
-	withTicketJob(t, func(t *testing.T, w *world, poll string) {
+	t.Parallel()
+	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
+		w := newWorld(t, db, statetest.Options{RecordVersion: dumpedVersion})
+		poll := recipes(t)["poll"]
 		s := w.split(t, func() {})
 		w.restore("version4")
 		w.db.Do("CREATE VIEW mine AS SELECT record, outcome FROM speed_measurements")

@@ -73,7 +73,7 @@ func TestUpgradeFromVersion1(t *testing.T) {
 	for _, kind := range dbtest.Kinds() {
 		t.Run(kind, func(t *testing.T) {
 			db := dbtest.New(t, kind)
-			w := newWorld(t, db, statetest.Options{})
+			w := newWorld(t, db, statetest.Options{RecordVersion: dumpedVersion})
 			canary, moved, doubted, undated := w.misjudged()
 			w.restore("version1")
 			db.Want("SELECT count(*) FROM tickets WHERE withdrawn_by IS NULL", "4")
@@ -122,7 +122,7 @@ func (w *world) uncertain() (above []uint64) {
 // The files in testdata are dumps of the databases that commit 6b674d7b wrote, after its ticket job had run.
 func TestUpgradeFromVersion2(t *testing.T) {
 	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
-		w := newWorld(t, db, statetest.Options{})
+		w := newWorld(t, db, statetest.Options{RecordVersion: dumpedVersion})
 		w.misjudged() // the steps of the earlier upgrade must not be repeated
 		above := w.uncertain()
 		w.restore("version2")
@@ -197,7 +197,7 @@ func (w *world) nonsensical() (voided, others []uint64) {
 // The files in testdata are dumps of the databases that commit 54654b92 wrote, after its ticket job had run.
 func TestUpgradeFromVersion3(t *testing.T) {
 	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
-		w := newWorld(t, db, statetest.Options{})
+		w := newWorld(t, db, statetest.Options{RecordVersion: dumpedVersion})
 		w.misjudged() // the steps of the earlier upgrades must not be repeated
 		w.uncertain()
 		voided, others := w.nonsensical()

@@ -11,6 +11,7 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/ledgertest"
@@ -96,7 +97,7 @@ func siteOf(t *testing.T, common *ledgertest.Ledger, others map[int]*ledgertest.
 // newLedger is the same ledger each time: its replicas' TLS keys are registered.
 func newLedger(t *testing.T) *ledgertest.Ledger {
 	t.Helper()
-	return ledgerUnder(t, 1)
+	return ledgerUnder(t, state.RecordVersion)
 }
 
 func ledgerUnder(t *testing.T, recordVersion uint32) *ledgertest.Ledger {

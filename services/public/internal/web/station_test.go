@@ -53,7 +53,7 @@ func TestStationProofCoversWhatTheBrowserReads(t *testing.T) {
 			t.Errorf("%q: status %d", body, got)
 		}
 	}
-	text, err := io.ReadAll(askStation(newSite(t, nil), question).Body)
+	text, err := io.ReadAll(askStation(siteOf(t, ledgerUnder(t, state.RegisterSince-1), nil), question).Body)
 	if err != nil || !strings.Contains(string(text), "UNSUPPORTED_VERSION") {
 		t.Errorf("below record version 5: %s, %v", text, err)
 	}
