@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/reason"
+	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/endorsing"
@@ -102,6 +103,7 @@ func (x *examination) describe(snapshot *follower.Snapshot, from *contact) {
 	engine := notation.Engine(config.GetOrdering())
 	x.ordering = &engine
 	x.add(networkNode, "ordering", OK, "", "%s", founding.OrderingText(engine, len(config.GetReplicas())))
+	x.checkRecordVersion(config.GetRecordVersion())
 	var observers []string
 	for _, o := range config.GetObservers() {
 		observers = append(observers, o.GetId())
@@ -109,4 +111,15 @@ func (x *examination) describe(snapshot *follower.Snapshot, from *contact) {
 	if len(observers) > 0 {
 		x.add(networkNode, "observers", OK, "", "%s may read every measurement", strings.Join(observers, ", "))
 	}
+}
+
+// checkRecordVersion adds a notice if this build knows a newer record version than the one in force.
+func (x *examination) checkRecordVersion(version uint32) {
+	if version >= state.RecordVersion {
+		return
+	}
+	remedy := fmt.Sprintf("upgrade every node, then raise the version with `lacre network change draft "+
+		"--record-version %d`; see docs/operate/upgrade.md", state.RecordVersion)
+	x.add(networkNode, "records", Notice, remedy, "the network has record version %d, but the newest is %d",
+		version, state.RecordVersion)
 }

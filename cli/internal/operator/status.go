@@ -50,8 +50,9 @@ the nodes configured on this machine. --json always includes everything. The
 command changes nothing.
 
 Each cause is shown once, with its consequences and the next step. --details and
---json also list the checks that failed because of it. A notice, such as one on
-an unfinished "lacre network sync", changes no exit code.
+--json also list the checks that failed because of it. A notice changes no exit
+code. There is one for an unfinished "lacre network sync", for example, and for
+a network below the newest record version.
 
 With --watch the screen is refreshed until you interrupt it. It also shows the
 age of the newest block, and the records certified per second.
