@@ -10,6 +10,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/lacre-metrology/lacre/internal/testing/oldfounding"
 	"github.com/lacre-metrology/lacre/internal/testing/testshort"
 	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 	"github.com/lacre-metrology/lacre/operate/founding"
@@ -53,6 +54,7 @@ func TestBodies(t *testing.T) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits, "start": start, "halt": halt, "moment": moment, "capture": capture, "replace": replace,
 			"found5": func(ts *testscript.TestScript, _ bool, args []string) {
+				oldfounding.Allow()
 				_, err := devnet.CreateAmended(ts.MkAbs(args[0]), devnet.DefaultShape(), time.Now(),
 					func(terms *founding.Terms) { terms.RecordVersion = 5 })
 				ts.Check(err)

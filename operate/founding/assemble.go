@@ -33,6 +33,9 @@ func (f *Founded) GenesisDigest() digest.Digest { return digest.Plain(f.Genesis)
 // Assemble builds a network from a draft and the signatures of all founders. The error joins all problems
 // found.
 func Assemble(d *Draft, files ...Signatures) (*Founded, error) {
+	if err := CheckRecordVersion(d.config.GetRecordVersion()); err != nil {
+		return nil, err
+	}
 	got, err := d.collect(files)
 	if err != nil {
 		return nil, err

@@ -121,6 +121,9 @@ func (s *statement) envelope() *envelope.Envelope {
 func NewDraft(terms Terms, memberFiles ...[]byte) (*Draft, error) {
 	terms.NotifiedBodies = slices.Clone(terms.NotifiedBodies)
 	terms.RecordVersion = cmp.Or(terms.RecordVersion, state.RecordVersion)
+	if err := CheckRecordVersion(terms.RecordVersion); err != nil {
+		return nil, err
+	}
 	for i, b := range terms.NotifiedBodies {
 		terms.NotifiedBodies[i] = b.sorted()
 	}

@@ -10,9 +10,8 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 )
 
-// A draft that a build of the first record version wrote founds the network that
-// its signers saw: the same id, so that their signatures hold.
-func TestOldDraftFoundsTheSameNetwork(t *testing.T) {
+// A network directory keeps its draft. One of the first record version must still give the id that its signers saw.
+func TestOldDraftDescribesTheSameNetwork(t *testing.T) {
 	text, err := os.ReadFile("testdata/draft-of-record-version-1")
 	if err != nil {
 		t.Fatal(err)

@@ -20,6 +20,9 @@ import (
 //
 // The returned file has one DSSE envelope per line.
 func Sign(d *Draft, root crypto.Signer, memberFile []byte) (organisation string, file []byte, err error) {
+	if err := CheckRecordVersion(d.config.GetRecordVersion()); err != nil {
+		return "", nil, err
+	}
 	m := d.memberOf(root.Public())
 	if m == nil {
 		return "", nil, fmt.Errorf("the key is not the root key of any organisation in the draft (%s)",

@@ -41,8 +41,7 @@ func CreateScaled(dir string, shape Shape, gateways, endorsersEach int, now time
 	return create(dir, shape, gateways, endorsersEach, now, func(*founding.Terms) {})
 }
 
-// CreateAmended is like Create but lets the callback change the terms, including the record version, before they are
-// signed.
+// CreateAmended is like Create but lets the callback change the terms before they are signed.
 func CreateAmended(dir string, shape Shape, now time.Time, amend func(*founding.Terms)) (*Network, error) {
 	return create(dir, shape, 1, 1, now, amend)
 }

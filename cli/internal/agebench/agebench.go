@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/testbed/devnet"
 )
 
@@ -58,7 +59,7 @@ func (o Options) Check() error {
 	within("meters", o.Meters, youngDays, 100_000)
 	within("times", o.Times, 2, 500) // the approvals last ten years
 	within("register", o.Register, 0, 1_000_000)
-	within("record-version", int(o.RecordVersion), 4, state.RecordVersion)
+	faults = append(faults, founding.CheckRecordVersion(o.RecordVersion))
 	return errors.Join(faults...)
 }
 

@@ -17,9 +17,9 @@ import (
 // list on ledgers of 4 and of 400 days, and the integration tier enforces it on a small pair of ledgers. Work inside
 // a node shows only in the reported times, which no test checks.
 //
-// To measure release 0.2.0, run `make upgrade` once, and then:
+// To measure the last release, run `make upgrade` once, and then:
 //
-//	make age AGE='--programs bin/released --record-version 4 --register 1000'
+//	make age AGE='--programs bin/released --record-version 6 --register 1000'
 
 // step is one run of lacre.
 type step struct {
@@ -198,7 +198,7 @@ var NotTimed = map[string][]string{
 	"it is another name of its group":                               {"account list", "events list"},
 	"it reads a ledger only as its group's list does":               {"table show", "canary show"},
 	"it serves pages until it is stopped":                           {"office"},
-	"it needs record version 6, which the networks of a run need not have": {
+	"it concerns several notified bodies, and the networks of a run have one": {
 		"responsibility list", "responsibility claim", "responsibility transfer", "responsibility surveillance",
 		"responsibility show",
 	},

@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/core/state/statetest"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testing/oldfounding"
 	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/founding"
@@ -38,6 +39,7 @@ type bodies struct {
 
 func startBodies(t *testing.T) *bodies {
 	t.Helper()
+	oldfounding.Allow()
 	n, err := devnet.CreateAmended(filepath.Join(t.TempDir(), "network"), devnet.DefaultShape(), time.Now(),
 		func(terms *founding.Terms) { terms.RecordVersion = 5 })
 	check(t, err)

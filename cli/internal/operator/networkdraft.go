@@ -79,8 +79,8 @@ func (d *networkDraft) flags(c *cobra.Command) {
 		"how many gaps a meter may have at a time; less than the default can lose late samples")
 	f.Uint32Var(&d.maxUncertain, "max-uncertified-blocks", limits.MaxUncertifiedBlocks,
 		"how many blocks the ledger may be ahead of its certificates")
-	f.Uint32Var(&d.recordVersion, "record-version", 0, "record version of the genesis, which every meter must know; "+
-		"a later change can raise it (default: the newest)")
+	f.Uint32Var(&d.recordVersion, "record-version", 0, "record version of the genesis, 6 or later, which every "+
+		"meter must know; a later change can raise it (default: the newest)")
 	d.readers.flags(c, founding.Concerned)
 	base.OrderingVar(c, &d.ordering)
 	base.Rare(c, limitFlags...)

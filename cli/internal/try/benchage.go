@@ -35,7 +35,7 @@ listed reason.`,
 		Example: `  lacre bench age
   lacre bench age --blocks 20 --meters 20 --times 20 --register 0
   lacre bench age --only '^(status|meter history)' --json
-  lacre bench age --programs bin/released --record-version 4 --register 1000`,
+  lacre bench age --programs bin/released --record-version 6 --register 1000`,
 		Args: base.Exactly(0),
 		RunE: func(c *cobra.Command, _ []string) (err error) {
 			if o.Only, err = regexp.Compile(only); err != nil {
@@ -54,7 +54,7 @@ listed reason.`,
 	f.BoolVar(&o.SameMeters, "same-meters", false,
 		"use the same meters in both ledgers, and measure only the commands that may grow")
 	f.IntVar(&o.Register, "register", o.Register, "meters to draft, sign and submit from one table; 0: none")
-	f.Uint32Var(&o.RecordVersion, "record-version", o.RecordVersion, "record version of the networks")
+	f.Uint32Var(&o.RecordVersion, "record-version", o.RecordVersion, "record version of the networks, 6 or later")
 	f.StringVar(&o.Programs, "programs", "",
 		"`directory` with the lacre and service programs to measure (default: this build)")
 	f.StringVar(&only, "only", "", "regular `expression` that selects the commands to measure")

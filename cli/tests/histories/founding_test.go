@@ -12,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/testing/oldfounding"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
@@ -69,6 +70,7 @@ func (n *network) found(h history) {
 	follow("1. Each organisation generates its keys")
 	follow("2. One organisation drafts")
 	if h.old { // as the previous release drafted it
+		oldfounding.Allow()
 		n.edit(filepath.Join(shared, "network.draft"), `^(.*"record_version":)\d+`,
 			fmt.Sprint("${1}", state.RecordVersion-1))
 	}

@@ -252,9 +252,9 @@ func (m *model) planStep(procedure action) step {
 }
 
 // generate returns the history of a seed. Even seeds use BFT, as in the rest of the robustness suite. A simulation
-// runs neither that engine nor the companions.
+// runs neither that engine nor the companions. Only a simulation can found a network at the previous record version.
 func generate(seed uint64, length int, simulated bool) history {
-	h := history{seed: seed, ordering: []string{"bft", "raft"}[seed%2], old: seed%3 == 0}
+	h := history{seed: seed, ordering: []string{"bft", "raft"}[seed%2], old: simulated && seed%3 == 0}
 	if simulated {
 		h.ordering = "raft"
 	}
@@ -280,14 +280,19 @@ func generate(seed uint64, length int, simulated bool) history {
 
 // kindsOf returns the sorted names of the procedures that a platform can run.
 func kindsOf(simulated bool) []string {
+	impossible := "raise-version"
+	if simulated {
+		impossible = "crash-companions"
+	}
 	kinds := slices.Sorted(maps.Keys(procedures))
-	return slices.DeleteFunc(kinds, func(kind string) bool { return simulated && kind == "crash-companions" })
+	return slices.DeleteFunc(kinds, func(kind string) bool { return kind == impossible })
 }
 
 func TestAHistoryIsAFunctionOfItsSeed(t *testing.T) {
 	for seed := range uint64(100) {
-		text := generate(seed, 10, false).String()
-		if again := generate(seed, 10, false).String(); again != text {
+		simulated := seed >= 50
+		text := generate(seed, 10, simulated).String()
+		if again := generate(seed, 10, simulated).String(); again != text {
 			t.Errorf("seed %d gives two histories:\n%s\n%s", seed, text, again)
 		}
 		if parsed, err := parseHistory(text); err != nil || parsed.String() != text {
@@ -348,12 +353,14 @@ func coverPairs(seed uint64, length int, simulated bool) (cover []history) {
 }
 
 func TestEveryProcedureFollowsEveryOther(t *testing.T) {
-	missing := possiblePairs(false)
-	for _, h := range coverPairs(1, 5, false) {
-		missing.remove(h)
-	}
-	if len(missing) > 0 {
-		t.Errorf("no history has these procedures back to back: %v", missing)
+	for _, simulated := range []bool{false, true} {
+		missing := possiblePairs(simulated)
+		for _, h := range coverPairs(1, 5, simulated) {
+			missing.remove(h)
+		}
+		if len(missing) > 0 {
+			t.Errorf("no history has these procedures back to back (simulated: %t): %v", simulated, missing)
+		}
 	}
 }
 

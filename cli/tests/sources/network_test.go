@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
+	"github.com/lacre-metrology/lacre/internal/testing/oldfounding"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/follower"
@@ -48,6 +49,7 @@ type network struct {
 func found(t *testing.T, recordVersion uint32) *network {
 	n := &network{t: t, running: map[string]func(){}}
 	n.wait(time.Until(founded))
+	oldfounding.Allow()
 	var err error
 	n.Network, err = devnet.CreateAmended("net", devnet.DefaultShape(), time.Now(),
 		func(terms *founding.Terms) { terms.RecordVersion = recordVersion })
