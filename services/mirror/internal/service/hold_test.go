@@ -93,7 +93,6 @@ func (r *running) awaitReview() {
 
 // withTicketJob runs a test on each kind of database, with the manual's ticket job.
 func withTicketJob(t *testing.T, test func(t *testing.T, w *world, poll string)) {
-	t.Parallel()
 	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
 		test(t, newWorld(t, db, statetest.Options{}), recipes(t)["poll"])
 	})
@@ -403,7 +402,6 @@ func TestADroppedSiteCorrectionCausesNoTicket(t *testing.T) {
 
 // The files in testdata are dumps of databases that commit 04529bb8 wrote. Their job has not read the last vehicle.
 func TestUpgradeFromVersion4(t *testing.T) {
-	t.Parallel()
 	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
 		w := newWorld(t, db, statetest.Options{RecordVersion: dumpedVersion})
 		poll := recipes(t)["poll"]
