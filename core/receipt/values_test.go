@@ -223,8 +223,9 @@ func TestAbsentInputsGiveNoAnswer(t *testing.T) {
 		t.Errorf("got %q, want 2 objections", got)
 	}
 	onlyDoubt := &receipt.Lives{Corrections: c.Lives.Corrections[1:]}
-	if got := must(receipt.StandingOf(m, s.index, onlyDoubt)).Marks; len(got) != 1 {
-		t.Errorf("without the meter's history, the marks are %v; want the doubt", got)
+	set := must(receipt.NewObjectionSet(m.Sample.MeterID, m.Claim.Algorithm, onlyDoubt))
+	if got := set.To(receipt.CaseOf(m, s.index, nil)); len(got) != 1 {
+		t.Errorf("without the meter's history, the objections are %v; want the doubt", got)
 	}
 	for want, lives := range map[string]*receipt.Lives{"no statements": {}, "follows the measurement": c.Lives} {
 		if _, err := receipt.StandingOf(m, 0, lives); !strings.Contains(fmt.Sprint(err), want) {

@@ -180,6 +180,14 @@ func (s *switching) NewStream(ctx context.Context, d *grpc.StreamDesc, method st
 	return s.current().NewStream(ctx, d, method, o...)
 }
 
+// withoutRegister is a view that proves no register, so that a reader must replay the ledger.
+type withoutRegister struct{ *view.View }
+
+func (withoutRegister) GetRegisterProof(context.Context, *ledgerv1.GetRegisterProofRequest,
+	...grpc.CallOption) (*ledgerv1.GetRegisterProofResponse, error) {
+	return nil, reason.New(reason.UnsupportedVersion, "there is no register")
+}
+
 // reads lists the ways in which a reader learns the newest state through a view.
 var reads = map[string]func(context.Context, *view.View) error{
 	"state": func(ctx context.Context, v *view.View) error {
@@ -199,13 +207,8 @@ var reads = map[string]func(context.Context, *view.View) error{
 		return err
 	},
 	"replay": func(ctx context.Context, v *view.View) error {
-		request := &ledgerv1.StreamBlocksRequest{View: blocks.Statements, StopAtHead: true}
-		for _, err := range blocks.Stream(ctx, v, request) {
-			if err != nil {
-				return err
-			}
-		}
-		return nil
+		_, err := history.Replica{Client: withoutRegister{v}}.Nodes(ctx, v.Trust)
+		return err
 	},
 }
 
