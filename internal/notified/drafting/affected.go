@@ -142,9 +142,6 @@ func (s *summariser) corrected(rightID, wrongID digest.Digest, wrong proto.Messa
 	if before == nil || after == nil {
 		return
 	}
-	if before.NationalTable != after.NationalTable {
-		s.remark("corrected table")
-	}
 	changes := s.differences("mistake", before, after)
 	e.values["changes"] = changes
 	e.group = fmt.Sprint(e.values["who"], changes, e.values["outcome"])

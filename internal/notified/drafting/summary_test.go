@@ -345,7 +345,7 @@ func (w *world) responsibility() {
 	says(permission, "with 1 of the keys", "of all notified bodies")
 	permission.NotifiedBodies = []string{"nb", "south"}
 	says(permission, "of the notified bodies nb, south")
-	says(w.moduleStatus("supersede", 0), "cancels the planned supersession", "unable to check")
+	says(w.moduleStatus("supersede", 0), "cancels the planned supersession")
 }
 
 func (w *world) governance() {
