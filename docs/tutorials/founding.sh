@@ -50,7 +50,7 @@ for o in "${organisations[@]}"; do
       port
       at=$at,$port
     fi
-    flags+=("--$role" "$at")
+    flags+=("--${role/approval/approval-service}" "$at")
   done
   "$lacre" init "$o" --folder shared --organisation "$o" "${flags[@]}"
 done

@@ -72,7 +72,7 @@ found() { # found LACRE FLAGS...: the four found a network, in the current direc
     for role in ${roles[$o]}; do
       port
       address[$role-$o]=127.0.0.1:$port
-      flags+=("--$role" "127.0.0.1:$port")
+      flags+=("--${role/approval/approval-service}" "127.0.0.1:$port")
       if [ "$role" = replica ]; then
         port
         flags[-1]+=,$port

@@ -103,7 +103,7 @@ found_network() {
     for role in ${roles[$o]}; do
       host=${placed[$role-$o]:-$o}
       [ -n "${ip[$host]:-}" ] || add_host "$host"
-      flags+=("--$role" "${ip[$host]}")
+      flags+=("--${role/approval/approval-service}" "${ip[$host]}")
     done
     if [ "$o" = authority ] && [ -n "${evidence_key:-}" ]; then flags+=(--evidence-key "$evidence_key"); fi
     quietly lacre init "$o" --organisation "$o" "${flags[@]}"
