@@ -188,7 +188,7 @@ verify: verify-docs verify-reach verify-kinds verify-deploy
 verify: ## check imports, generated code, compatibility and docs; modifies no source files
 
 .PHONY: verify-imports
-verify-imports: bin/imports ## check import directions, that core is pure, and that every go.mod is tidy
+verify-imports: bin/imports ## check import directions, that core is pure, that nothing is deprecated, and that every go.mod is tidy
 	bin/imports
 	GOWORK=off go mod tidy -diff
 	cd examples/verify-go && GOWORK=off go mod tidy -diff
@@ -208,11 +208,11 @@ verify-proto: bin/buf ## lint the protos and check them for breaking changes aga
 	bin/buf breaking --against $(BASELINE)
 
 .PHONY: verify-api
-verify-api: bin/api ## check that exported Go names remain compatible and that new public packages are documented
+verify-api: bin/api ## check the Go names that the last release's manual shows, and that new public packages are shown
 	bin/api
 
 .PHONY: baseline
-baseline: bin/buf bin/api ## record the current protos and exported Go names as the baselines (part of a release)
+baseline: bin/buf bin/api ## record the protos, and the Go names that the manual shows, as the baselines (part of a release)
 	bin/buf build --output $(BASELINE)
 	bin/api -write
 
