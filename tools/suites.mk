@@ -126,7 +126,7 @@ rolling: build ## upgrade from release NEWEST, restart nodes and expire certific
 	testbed/drills/rolling.sh bin $$([ -x bin/previous/lacre ] && echo bin/previous)
 
 .PHONY: released-tutorials
-needs.released-tutorials := $(needs.tutorial)
+needs.released-tutorials := clang-19 lld-19 curl
 released-tutorials: build ## run the tutorials of release NEWEST, edited by tools/upgrade-steps.patch, with today's programs
 	tools/released-tutorials.sh '$(NEWEST)' bin
 
