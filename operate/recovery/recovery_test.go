@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/recovery"
@@ -130,6 +131,10 @@ func TestRecovery(t *testing.T) {
 	slices.Sort(s.ids)
 	stop, err := network.Start(t.Context(), slog.New(slog.DiscardHandler))
 	s.must(err)
+	testwait.Until(t, "every replica has certified a block after the genesis", func() error {
+		height, err := network.WaitCaughtUp(t.Context())
+		return errors.Join(err, testwait.Want(height > 0, "the certified height is 0"))
+	})
 	s.must(stop())
 	t.Run("locks", func(t *testing.T) { locksOfOneReplica(s.in(t)) })
 	t.Run("survivors", func(t *testing.T) { survivorsContinue(s.in(t)) })
