@@ -34,7 +34,7 @@ func TestAccuracy(t *testing.T) {
 // TestAccuracyOnTheHeldOutFamily asks the same of the one family of shapes that
 // was written after the algorithm was finished.
 func TestAccuracyOnTheHeldOutFamily(t *testing.T) {
-	testtier.Integration(t)
+	testtier.Long(t)
 	testshort.Slow(t)
 	holdsAccuracy(t, []sim.Family{sim.Rectangle})
 }

@@ -52,7 +52,7 @@ func countLost(t *testing.T, hertz uint64, spacingMillimetres, uncertaintyMillim
 
 // The counts are those in docs/accuracy.md.
 func TestShareOfGoodPassesThatAreTooUncertain(t *testing.T) {
-	testtier.Integration(t)
+	testtier.Long(t)
 	for _, c := range []struct {
 		hertz                uint64
 		spacing, uncertainty int64 // in millimetres

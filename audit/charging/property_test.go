@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/charging"
 	"github.com/lacre-metrology/lacre/audit/internal/billing"
 	"github.com/lacre-metrology/lacre/core/testseed"
+	"github.com/lacre-metrology/lacre/internal/testing/testtier"
 )
 
 // truth is what happened in one session.
@@ -193,7 +194,7 @@ func forEachStation(t *testing.T, check func(t *testing.T, rng *rand.Rand, i uin
 	t.Helper()
 	seed, stations := uint64(1), uint64(60)
 	if os.Getenv(testseed.Variable) != "" { // a search, rather than a regression test
-		seed, stations = testseed.New(t), 1000
+		seed, stations = testseed.New(t), testtier.Sample(t, stations, 1000)
 	}
 	t.Logf("%d stations from seed %d", stations, seed)
 	for i := range stations {

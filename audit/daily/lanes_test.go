@@ -200,7 +200,7 @@ func (r road) falseFlags(bias float64) string {
 
 // TestLaneTables reproduces the tables in the documentation. Its seeds are fixed, because the figures are published.
 func TestLaneTables(t *testing.T) {
-	testtier.Integration(t)
+	testtier.Long(t)
 	testshort.Slow(t)
 	page, err := os.ReadFile("../../docs/operate/statistics.md")
 	if err != nil {

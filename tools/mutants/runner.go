@@ -189,7 +189,7 @@ func (r *runner) runProcess(ctx context.Context, t test) (_ outcome, err error) 
 		"-test.v", "-test.failfast", "-test.run", "^"+strings.ReplaceAll(t.name, "/", "$/^")+"$")
 	cmd.Env = append(cmd.Env, "TMPDIR="+temporary)
 	if !t.integration {
-		cmd.Env = append(cmd.Env, "LACRE_QUICK=1")
+		cmd.Env = append(cmd.Env, "LACRE_TIER=quick")
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.WaitDelay = time.Second

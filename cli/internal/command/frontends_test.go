@@ -263,15 +263,18 @@ func TestEveryFrontEndDraftsTheSame(t *testing.T) {
 	models := w.approveAll(t)
 	w.registerMeters(t, models, random)
 
-	run := func(e entry, m mistake, probability float64) {
+	run := func(e entry, m mistake, probability float64) (applies bool) {
 		e.meter = meterFor(&e)
 		e.fill(random, probability)
-		if m.make(&e) {
-			name := fmt.Sprintf("%s/%s/%s %s/%s", w.name, e.kind, e.module.Name, e.module.Version, m.name)
-			t.Run(name, func(t *testing.T) { w.compare(t, &e, m) })
+		if !m.make(&e) {
+			return false
 		}
+		name := fmt.Sprintf("%s/%s/%s %s/%s", w.name, e.kind, e.module.Name, e.module.Version, m.name)
+		t.Run(name, func(t *testing.T) { w.compare(t, &e, m) })
+		return true
 	}
 	all := mistakes(random)
+	everyModule := testtier.Sample(t, false, true) // the sample makes a mistake with the first module that allows it
 	w.openOffice(t)
 	for _, e := range models {
 		e.kind = batch.Register
@@ -281,6 +284,7 @@ func TestEveryFrontEndDraftsTheSame(t *testing.T) {
 	w.rename(t, "metrology.example") // only a development network has defaults for the texts
 	w.openOffice(t)
 	for _, kind := range append(batch.Changes(), correctParameters, correctVerification, doubt) {
+		tried := make(map[string]bool)
 		for i, e := range models {
 			e.kind = kind
 			if i > 0 && !e.setsParameters() {
@@ -289,7 +293,9 @@ func TestEveryFrontEndDraftsTheSame(t *testing.T) {
 			run(e, all[0], 0)
 			run(e, all[0], 1)
 			for _, m := range all {
-				run(e, m, 0.5)
+				if everyModule || !tried[m.name] {
+					tried[m.name] = run(e, m, 0.5)
+				}
 			}
 			e.meter = meterFor(&e)
 			e.fill(random, 0.5)

@@ -38,7 +38,7 @@ type MeterFlags struct {
 	current      *meter.Registration // cached by the method registration
 	numbers      *numberStore        // to be saved before a table of intervals is signed
 
-	summarises       bool // the command has --details, so SendBeside may print a summary
+	summarises bool // the command has --details, so SendBeside may print a summary
 
 	delivery delivery
 }

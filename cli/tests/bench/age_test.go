@@ -14,7 +14,7 @@ import (
 // On a ledger with 20 times the blocks, meters and days, only the commands with a reason in
 // cli/internal/agebench/steps.go receive more bytes.
 func TestCommandsDoNotGrowWithTheLedger(t *testing.T) {
-	testtier.Integration(t)
+	testtier.Long(t)
 	testshort.StartsProcesses(t)
 	o := small(t)
 	o.Register = 20
@@ -24,7 +24,7 @@ func TestCommandsDoNotGrowWithTheLedger(t *testing.T) {
 
 // A command whose answer covers every meter may grow with the meters, but not with the blocks.
 func TestCommandsAboutAllMetersDoNotGrowWithTheBlocks(t *testing.T) {
-	testtier.Integration(t)
+	testtier.Long(t)
 	testshort.StartsProcesses(t)
 	o := small(t)
 	o.SameMeters = true

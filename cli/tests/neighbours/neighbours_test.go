@@ -139,7 +139,7 @@ func TestAHungEndorserIsNotBlamedOnAMeter(t *testing.T) {
 }
 
 func TestOneHostileMeterAtMostDoublesTheLatencyOfAFleet(t *testing.T) {
-	testtier.Integration(t)
+	testtier.Long(t)
 	const rate, duration = 170, 12 * time.Second
 	kinds := []struct {
 		name        string

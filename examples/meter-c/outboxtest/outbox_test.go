@@ -79,7 +79,7 @@ var faults = []struct{ name, scenario, file, correct, faulty string }{
 }
 
 func TestPlantedFaultsAreFound(t *testing.T) {
-	testtier.Integration(t)
+	testtier.Long(t)
 	original := prepare(t)
 	build(t, original, sources...)
 	for _, fault := range faults {

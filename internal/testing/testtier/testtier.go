@@ -1,8 +1,9 @@
-// Package testtier marks the tests and repetitions that `make test` leaves to `make test-integration`.
+// Package testtier marks the tests and repetitions that `make test` leaves to `make test-integration` and
+// `make test-long`.
 //
 // Source: docs/testing.md, "Tiers".
 //
-// Invariant: a plain `go test` runs the tests of both tiers, with all repetitions.
+// Invariant: a plain `go test` runs every test, with all repetitions.
 package testtier
 
 import (
@@ -11,31 +12,39 @@ import (
 )
 
 const (
-	// QuickVariable names the environment variable that selects the quick tier if it is not empty.
-	QuickVariable = "LACRE_QUICK"
-	// SkipMessage is what a marked test logs in the quick tier.
-	SkipMessage = "this test runs in `make test-integration`"
-	// SampleMessage is the text that Sample logs in the quick tier.
-	SampleMessage = "`make test-integration` runs all repetitions of this test"
+	// Variable names the environment variable that selects the tier "quick" or "integration". If it is empty, every
+	// test runs whole.
+	Variable = "LACRE_TIER"
+	// IntegrationMessage is the text that Integration logs when it skips a test.
+	IntegrationMessage = "this test runs in `make test-integration`"
+	// LongMessage is the text that Long logs when it skips a test.
+	LongMessage = "this test runs in `make test-long`"
 )
 
 // Integration moves a test to the integration tier. The call must be the first statement of a top-level test, because
 // the runner finds the tier's tests in the source. A call elsewhere fails `make test`.
 func Integration(t *testing.T) {
 	t.Helper()
-	if os.Getenv(QuickVariable) != "" {
-		t.Skip(SkipMessage) //nolint:forbidigo // the gate runs both tiers.
+	if os.Getenv(Variable) == "quick" {
+		t.Skip(IntegrationMessage) //nolint:forbidigo // the gate runs both tiers.
 	}
 }
 
-// Sample returns quick in the quick tier, and otherwise full. The values are usually numbers of repetitions. The
-// calling test runs in both tiers. The call must be in the test's own function, where the runner finds it. A call in a
-// helper fails `make test`.
-func Sample[T any](t *testing.T, quick, full T) T {
+// Long moves a test out of the gate, to the long tier. It is for a search or a measurement at scale, and never for the
+// fixed case of a past fault.
+func Long(t *testing.T) {
 	t.Helper()
-	if os.Getenv(QuickVariable) == "" {
-		return full
+	if os.Getenv(Variable) != "" {
+		t.Skip(LongMessage) //nolint:forbidigo // `.ci/run all` runs the long tier.
 	}
-	t.Log(SampleMessage)
-	return quick
+}
+
+// Sample returns whole in the long tier, and otherwise sample. The values are usually numbers of repetitions.
+func Sample[T any](t testing.TB, sample, whole T) T {
+	t.Helper()
+	if os.Getenv(Variable) == "" {
+		return whole
+	}
+	t.Log("`make test-long` runs all repetitions of this test")
+	return sample
 }

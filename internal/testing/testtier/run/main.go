@@ -1,7 +1,7 @@
 // Command run runs one tier of the Go tests for the Makefile. It prints progress, the output of the tests that fail,
 // and the numbers of tests that passed, failed and were skipped.
 //
-//	run quick|integration|both 'PACKAGE...' [FLAG...]
+//	run quick|integration|long 'PACKAGE...' [FLAG...]
 //
 // Packages start in the given order. The flags are those of `go test`.
 package main
@@ -28,7 +28,7 @@ func main() {
 
 func run(ctx context.Context, args []string, out io.Writer) error {
 	if len(args) < 2 {
-		return errors.New("usage: run quick|integration|both 'PACKAGE...' [FLAG...]")
+		return errors.New("usage: run quick|integration|long 'PACKAGE...' [FLAG...]")
 	}
 	packages, err := listPackages(ctx, strings.Fields(args[1]))
 	if err != nil {
@@ -37,25 +37,25 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	flags := args[2:]
 
 	goTest := exec.CommandContext(ctx, "go", "test", "-json")
-	quick := ""
-	switch tier := args[0]; tier {
+	tier := args[0]
+	switch tier {
 	case "quick":
-		quick = "1"
 	case "integration":
 		packages = slices.DeleteFunc(packages, func(p goPackage) bool { return len(p.integrationTests) == 0 })
 		if len(packages) == 0 {
 			return fmt.Errorf("%s has no integration tests", args[1])
 		}
 		goTest.Args = append(goTest.Args, "-run", integrationPattern(packages))
-	case "both":
+	case "long":
+		tier = "" // every test, as in a plain `go test`
 	default:
-		return fmt.Errorf("unknown tier %q, want quick, integration or both", tier)
+		return fmt.Errorf("unknown tier %q, want quick, integration or long", tier)
 	}
 	for _, p := range packages {
 		goTest.Args = append(goTest.Args, p.ImportPath)
 	}
 	goTest.Args = append(goTest.Args, flags...)
-	goTest.Env = append(os.Environ(), testtier.QuickVariable+"="+quick)
+	goTest.Env = append(os.Environ(), testtier.Variable+"="+tier)
 	goTest.Stderr = os.Stderr
 
 	if slices.Contains(flags, "-json") { // the caller reads the events

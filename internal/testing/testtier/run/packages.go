@@ -56,8 +56,7 @@ func listPackages(ctx context.Context, patterns []string) ([]goPackage, error) {
 	return packages, nil
 }
 
-// markedTests returns the functions in a file that begin with a call of testtier.Integration, or that call
-// testtier.Sample.
+// markedTests returns the functions in a file that begin with a call of testtier.Integration.
 func markedTests(path string) ([]string, error) {
 	file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
 	if err != nil {
@@ -70,20 +69,11 @@ func markedTests(path string) ([]string, error) {
 			continue
 		}
 		first, ok := function.Body.List[0].(*ast.ExprStmt)
-		if ok && strings.HasPrefix(types.ExprString(first.X), "testtier.Integration(") || callsSample(function) {
+		if ok && strings.HasPrefix(types.ExprString(first.X), "testtier.Integration(") {
 			names = append(names, function.Name.Name)
 		}
 	}
 	return names, nil
-}
-
-func callsSample(function *ast.FuncDecl) bool {
-	for node := range ast.Preorder(function) {
-		if call, ok := node.(*ast.CallExpr); ok && types.ExprString(call.Fun) == "testtier.Sample" {
-			return true
-		}
-	}
-	return false
 }
 
 // integrationPattern returns the value of -run that selects the integration tests. One pattern serves all packages, so

@@ -48,6 +48,7 @@ type report struct {
 	passed   int
 	skipped  int
 	deferred int // left to the integration tier
+	long     int // left to the long tier
 	failures []string
 }
 
@@ -136,16 +137,15 @@ func (r *report) endTest(run *packageRun, e event) {
 	text := strings.Join(output, "")
 	isMarked := slices.Contains(r.integration[e.Package], e.Test)
 	switch {
-	case e.Action == "pass" && !isMarked && strings.Contains(text, testtier.SampleMessage):
-		r.printf("%s never runs in full: testtier.Sample must be called by a top-level test itself\n", e.Test)
-		r.failures = append(r.failures, name)
 	case e.Action == "pass":
 		r.passed++
 	case e.Action == "fail":
 		r.printOutput(output)
 		r.failures = append(r.failures, name)
 		run.hasFailure = true
-	case !strings.Contains(text, testtier.SkipMessage):
+	case strings.Contains(text, testtier.LongMessage):
+		r.long++
+	case !strings.Contains(text, testtier.IntegrationMessage):
 		r.skipped++
 	case isMarked:
 		r.deferred++
@@ -210,6 +210,9 @@ func (r *report) printSummary() {
 	}
 	if r.deferred > 0 {
 		r.printf("`make test-integration` runs %d more.\n", r.deferred)
+	}
+	if r.long > 0 {
+		r.printf("`make test-long` runs %d more.\n", r.long)
 	}
 	r.printf("%d passed, %d failed, %d skipped\n", r.passed, len(r.failures), r.skipped)
 }

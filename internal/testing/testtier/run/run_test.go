@@ -21,12 +21,13 @@ func TestRun(t *testing.T) {
 	}{
 		{"quick good", false, `1/1  ok \./internal/.*runs 1 more.\n1 passed, 0 failed, 1 skipped`, "test ran"},
 		{"integration good -v", false, `long test ran.*\n2 passed, 0 failed, 0 skipped`, "quick test ran"},
-		{"both good", false, `\n3 passed, 0 failed, 1 skipped`, "more"},
+		{"long good", false, `\n3 passed, 0 failed, 1 skipped`, "more"},
 		{"quick faulty -run Fails", true, `got 1, want 2.*FAILED \S+ TestFails\n0 passed, 1 failed, 0 skipped`, "==="},
 		{"quick faulty -run Misplaced", true, `part is in no tier.*\n1 passed, 1 failed, 0 skipped`, "more"},
 		{"quick faulty -run Crashes", true, `outside the test's goroutine.*\n0 passed, 1 failed, 0 skipped`, " ok "},
-		{"quick sampled -v", true, `3 repetitions.*Hidden never runs in full.*\n1 passed, 1 failed, 0 skipped`, "more"},
-		{"integration sampled -v", false, `100 repetitions.*\n1 passed, 0 failed, 0 skipped`, "Hidden"},
+		{"quick sampled -v", false, `3 repetitions.*test-long. runs 1 more.\n1 passed, 0 failed, 0 skipped`, "100 rep"},
+		{"integration sampled -v", false, `5 repetitions.*\n1 passed, 0 failed, 0 skipped`, "TestSampled"},
+		{"long sampled -v", false, `100 repetitions.*50 repetitions.*\n3 passed, 0 failed, 0 skipped`, "more"},
 		{"quick broken", true, `undefined: missingName.*\n0 passed, 1 failed, 0 skipped`, " ok "},
 	} {
 		t.Run(test.args, func(t *testing.T) {

@@ -276,7 +276,7 @@ func reference(t *testing.T) (dumps []string, writes int) {
 // with its block), C2 (a locked block's raw vectors are all on disk), R4 (the
 // applied index is that of the blocks): the dump shows all three.
 func TestC1_C2_R4_EachWriteBrokenTwice(t *testing.T) {
-	testtier.Integration(t)
+	testtier.Long(t)
 	broken := breakWrites(t, 1)
 	for _, what := range []string{"create", "sync directory", "append", "sync", "truncate", "remove", "bbolt"} {
 		if broken[what] == 0 {

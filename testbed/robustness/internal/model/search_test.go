@@ -88,7 +88,7 @@ func TestNoConflictingBlocksAreCertified(t *testing.T) {
 }
 
 func TestEachRuleAndAssumptionIsNecessary(t *testing.T) {
-	testtier.Integration(t)
+	testtier.Long(t)
 	each(t, necessary, func(t *testing.T, s search) { mustFork(t, s.parameters+" WITHOUT="+s.name) })
 }
 

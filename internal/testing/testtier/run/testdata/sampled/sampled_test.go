@@ -8,6 +8,9 @@ import (
 
 func TestSampled(t *testing.T) { t.Log(testtier.Sample(t, 3, 100), "repetitions") }
 
-func TestHidden(t *testing.T) { t.Log(repetitions(t)) }
+func TestIntegration(t *testing.T) {
+	testtier.Integration(t)
+	t.Log(testtier.Sample(t, 5, 50), "repetitions")
+}
 
-func repetitions(t *testing.T) int { return testtier.Sample(t, 5, 50) }
+func TestAtScale(t *testing.T) { testtier.Long(t) }
