@@ -13,9 +13,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/sigstore/timestamp-authority/v2/pkg/server"
-	"github.com/spf13/viper"
 )
 
 // stampAuthority is another project's time-stamping authority, with the file of its certificates.
@@ -39,21 +36,19 @@ func privateFile(t *testing.T, content []byte) string {
 	return path
 }
 
-// sigstoreAuthority runs sigstore's server in this process, with a key in memory and without its NTP monitor.
-func sigstoreAuthority(t *testing.T) stampAuthority {
+// openAuthority starts the authority that needs no password. With the build tag "sigstore" it is sigstore's server,
+// which imports the SDKs of three clouds and takes minutes to compile.
+var openAuthority = func(t *testing.T) stampAuthority {
 	t.Helper()
-	viper.Set("timestamp-signer", "memory")
-	viper.Set("timestamp-signer-hash", "sha256")
-	viper.Set("default-policy-oid", "2.999.2")
-	viper.Set("accepted-policy-oids", []string{"2.999.2"})
-	viper.Set("max-request-body-size", 1<<20)
-	handler := server.NewRestAPIServer("127.0.0.1", 0, []string{"http"}, false, patience, patience).GetHandler()
-	s := httptest.NewServer(handler)
-	t.Cleanup(s.Close)
-	chain := httptest.NewRecorder()
-	handler.ServeHTTP(chain, httptest.NewRequest(http.MethodGet, "/api/v1/timestamp/certchain", http.NoBody))
-	return stampAuthority{"Test TSA", s.URL + "/api/v1/timestamp", privateFile(t, chain.Body.Bytes())}
+	authority := opensslAuthority(t, "OpenSSL P-256", "sha256", "ec", "-pkeyopt", "ec_paramgen_curve:P-256")
+	authority.url = strings.Replace(authority.url, account, "", 1) + openPath
+	return authority
 }
+
+const (
+	account  = "lacre:open%2Fsesame@"
+	openPath = "/open" // an authority of OpenSSL answers here without the account
+)
 
 // opensslAuthority answers with "openssl ts -reply", and requires a password. Its certificate expires in two days.
 func opensslAuthority(t *testing.T, name, certificateHash string, key ...string) stampAuthority {
@@ -79,7 +74,7 @@ ess_cert_id_alg = %s
 	tool(t, "openssl", append(request, "-subj", "/CN="+name, "-keyout", at("key"), "-out", at("signer"),
 		"-CA", at("root"), "-CAkey", at("root.key"), "-addext", "extendedKeyUsage=critical,timeStamping")...)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if _, password, _ := r.BasicAuth(); password != "open/sesame" {
+		if _, password, _ := r.BasicAuth(); password != "open/sesame" && r.URL.Path != openPath {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
 		}
@@ -93,7 +88,7 @@ ess_cert_id_alg = %s
 		}
 	}))
 	t.Cleanup(s.Close)
-	return stampAuthority{name, "http://lacre:open%2Fsesame@" + s.Listener.Addr().String(), at("root")}
+	return stampAuthority{name, "http://" + account + s.Listener.Addr().String(), at("root")}
 }
 
 // opensslAccepts runs the check of docs/operate/timestamps.md.
@@ -106,7 +101,7 @@ func opensslAccepts(t *testing.T, folder, statement, response, certificates stri
 
 func TestOthersTimeStampTheNetwork(t *testing.T) {
 	dir, _ := network(t)
-	authorities := []stampAuthority{sigstoreAuthority(t), opensslAuthority(t, "OpenSSL RSA", "sha1", "rsa:2048"),
+	authorities := []stampAuthority{openAuthority(t), opensslAuthority(t, "OpenSSL RSA", "sha1", "rsa:2048"),
 		opensslAuthority(t, "OpenSSL ECDSA", "sha512", "ec", "-pkeyopt", "ec_paramgen_curve:P-384")}
 	var all []byte
 	for _, a := range authorities {
