@@ -141,8 +141,8 @@ func (x *examination) progress(ctx context.Context, n *node, snapshot *follower.
 	if err != nil {
 		return Fail, err.Error()
 	}
-	connected, _ := gauge(metrics, "lacre_follower_connected_replicas")
-	blocks, _ := gauge(metrics, "lacre_follower_blocks")
+	connected := gauge(metrics, "lacre_follower_connected_replicas")
+	blocks := gauge(metrics, "lacre_follower_blocks")
 	why := cmp.Or(strings.Join(ready.Why, "; "), "ledger")
 	switch {
 	case snapshot != nil && connected == 0:
@@ -162,19 +162,18 @@ func (x *examination) progress(ctx context.Context, n *node, snapshot *follower.
 
 // isExpectedWait reports whether a companion that is not ready is a working mirror.
 func isExpectedWait(metrics []byte) bool {
-	waiting, _ := gauge(metrics, "lacre_mirror_waiting")
-	return waiting == 1
+	return gauge(metrics, "lacre_mirror_waiting") == 1
 }
 
-// gauge returns the value of a metric without labels, from an answer at /metrics.
-func gauge(metrics []byte, name string) (_ uint64, found bool) {
+// gauge returns the value of a metric without labels, from an answer at /metrics. It returns 0 if there is none.
+func gauge(metrics []byte, name string) uint64 {
 	for line := range strings.Lines(string(metrics)) {
 		if text, found := strings.CutPrefix(line, name+" "); found {
-			value, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
-			return uint64(value), err == nil
+			value, _ := strconv.ParseFloat(strings.TrimSpace(text), 64) // 0 if it is not a number
+			return uint64(value)
 		}
 	}
-	return 0, false
+	return 0
 }
 
 // stamps checks the age of the feeder's newest time stamp. It reads the index, and verifies no stamp.

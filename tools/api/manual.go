@@ -31,7 +31,7 @@ var (
 	packageRow  = regexp.MustCompile("(?m)^\\|.*\\| \\[`([^`]+)`\\]\\(")
 	packageItem = regexp.MustCompile("(?m)^- \\[`([^`]+)`\\]\\(")
 	pageLink    = regexp.MustCompile(`\]\(([^):]+\.md)\)`)
-	goProgram   = regexp.MustCompile("(?ms)^```go\n(package .*?)^```")
+	goProgram   = regexp.MustCompile("(?ms)^```go\n(package .*?\n)```")
 )
 
 // manual is what users are shown.
