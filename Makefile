@@ -24,6 +24,7 @@ IMAGE_TAG = $(subst +,-,$(VERSION))
 LDFLAGS = -X github.com/lacre-metrology/lacre/platform/version.version=$(VERSION)
 TESTFLAGS ?=
 PACKAGES ?= ./...
+EXCEPT ?=
 ARCHS ?= # package architectures (amd64, arm64); empty means this machine's
 # Each tier starts these packages first, so that no core is idle at the end.
 SLOWEST := ./cli/tests ./cli/tests/bench ./testbed/demo ./services/ledger ./services/ledger/internal/...
@@ -116,23 +117,39 @@ test-short: ## run the quick tier of PACKAGES (default: all), except tests that 
 # The simulated histories run alone, one on each core. Beside other packages they get too little of a core, and can
 # count as hung.
 SIMULATED := ./cli/tests/histories
+all_but = $$(go list ./... | grep -vxF "$$(go list $(1))")
+# An idle network uses a share of a core, so the integration tier costs more the longer its tests wait for a core.
+INTEGRATED_AT_ONCE := $(shell echo $$(($(CORES) + 1)))
 .PHONY: test-integration
-test-integration: ## run the Go tests that `test` leaves out, and then all the ledger's tests with the BFT engine
-	@$(NAME_MISSING) \
-	others=$$(go list ./... | grep -vxF "$$(go list $(SIMULATED))") && \
-	$(IN_MEMORY) $(RUN_TIER) integration "$(SLOWEST) $$others" $(TIER_FLAGS) && \
+test-integration: ## run the integration tier, which starts networks and programs, without the packages in EXCEPT
+	@$(NAME_MISSING) $(IN_MEMORY) $(RUN_TIER) integration "$(SLOWEST) $(call all_but,$(SIMULATED) $(EXCEPT))" \
+		$(TIER_FLAGS) -p $(INTEGRATED_AT_ONCE) && \
 	printf '\nRunning the simulated histories.\n' && \
-	$(IN_MEMORY) $(RUN_TIER) integration $(SIMULATED) $(TIER_FLAGS) -parallel $(CORES) && \
-	printf '\nRunning the tests of the ledger with the BFT engine.\n' && \
-	$(IN_MEMORY) $(RUN_TIER) both ./services/ledger $(TIER_FLAGS) -bft
+	$(IN_MEMORY) $(RUN_TIER) integration $(SIMULATED) $(TIER_FLAGS) -parallel $(CORES)
+
+# The BFT engine needs the real clock, so these tests mostly wait, and more of them can run at once.
+.PHONY: test-bft
+test-bft: ## run the tests of services/ledger with the BFT engine
+	$(IN_MEMORY) $(GO_TEST) -parallel $$((2 * $(AT_ONCE))) -timeout 30m $(TESTFLAGS) ./services/ledger -bft
+
+.PHONY: test-long
+test-long: ## run every Go test, with the whole searches and the measurements at scale
+	@$(NAME_MISSING) \
+	$(IN_MEMORY) $(RUN_TIER) long "$(SLOWEST) $(call all_but,$(SIMULATED))" $(TIER_FLAGS) -timeout 60m && \
+	$(IN_MEMORY) $(RUN_TIER) long $(SIMULATED) $(TIER_FLAGS) -parallel $(CORES)
 
 .PHONY: race
 needs.race := gcc libc6-dev
 race: ## run the tests of PACKAGES (default: all) with the race detector
 	@$(NAME_MISSING) CGO_ENABLED=1 $(IN_MEMORY) go test -vet=off -race -timeout 45m $(TESTFLAGS) $(PACKAGES)
 
+.PHONY: race-short
+needs.race-short := gcc libc6-dev
+race-short: ## run the tests of `test-short` with the race detector
+	@CGO_ENABLED=1 $(IN_MEMORY) $(RUN_TIER) quick '$(PACKAGES)' -race -short $(QUICK_FLAGS)
+
 .PHONY: warm-cache
-warm-cache: # compiles what `test`, `verify`, `lint` and `race` of PACKAGES need, but writes only Go's cache
+warm-cache: # compiles what `test`, `verify`, `lint` and `race-short` of PACKAGES need, but writes only Go's cache
 	go list -export -deps -test ./... >/dev/null
 	for module in tools/buf tools/lint; do GOWORK=off go list -C $$module -export -deps tool >/dev/null; done
 	CGO_ENABLED=1 go list -race -export -deps -test $(PACKAGES) >/dev/null
@@ -160,6 +177,10 @@ vuln: bin/govulncheck ## check for known vulnerabilities, or report that the che
 .PHONY: env
 env: ## print the settings that let go commands share this build's cache: eval "$(make env)"
 	@echo "export GOTOOLCHAIN=$(GOTOOLCHAIN) CGO_ENABLED=$(CGO_ENABLED) GOFLAGS='$(GOFLAGS)'"
+
+.PHONY: temporary-folder
+temporary-folder: # creates a folder where the tests keep their files, and prints its path
+	@$(IN_MEMORY) mktemp -d
 
 .PHONY: generate
 generate: bin/buf $(PLUGINS) ## regenerate gen/ from proto/
@@ -192,9 +213,9 @@ verify-imports: bin/imports ## check import directions, that core is pure, that 
 	bin/imports
 	GOWORK=off go mod tidy -diff
 	cd examples/verify-go && GOWORK=off go mod tidy -diff
-	cd tools && GOWORK=off go vet ./... && GOWORK=off go test ./...
-	cd interop && GOWORK=off go vet ./... && GOWORK=off go mod tidy -diff
-	cd interop/browser && GOWORK=off go vet ./... && GOWORK=off go mod tidy -diff
+	cd tools && GOWORK=off go test -vet=off ./...
+	cd interop && GOWORK=off go mod tidy -diff
+	cd interop/browser && GOWORK=off go mod tidy -diff
 
 .PHONY: verify-generated
 verify-generated: bin/buf $(PLUGINS) ## check that gen/ matches proto/

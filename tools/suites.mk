@@ -3,6 +3,7 @@
 
 FUZZTIME ?= 10s
 DIFFER ?= --count 200 # `make interop-py DIFFER=--all` flips every bit
+INTEROP_TAGS ?= sigstore # empty replaces sigstore's time-stamping server, which takes minutes to compile, by OpenSSL
 BENCH ?= .
 COUNT ?= 6
 OLD ?= main
@@ -55,7 +56,7 @@ curl: build bin/buf ## run every call in docs/reference/api.md using only buf cu
 .PHONY: interop
 needs.interop := openssl
 interop: build ## check that third-party libraries can read checkpoints, cosignatures, proofs, tiles and approvals
-	cd interop && GOWORK=off go test -vet=off -count=1 -timeout 30m ./...
+	cd interop && GOWORK=off go test -vet=off -count=1 -timeout 30m -tags '$(INTEROP_TAGS)' ./...
 
 .PHONY: interop-py
 needs.interop-py := python3-cryptography python3-asn1crypto mypy openssl

@@ -1,4 +1,4 @@
-# Runs the gate; see docs/testing.md#tiers.
+# Runs the gate in parallel jobs; see docs/testing.md#tiers.
 name: gate
 
 on:
@@ -13,7 +13,21 @@ permissions:
 jobs:
   gate:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        include: # the last job has every stage that the others lack
+          - {job: test, stages: test}
+          - {job: integration, stages: integration}
+          - {job: race, stages: race-short}
+          - {job: static, stages: verify cross lint}
+          - {job: others, stages: except test integration race-short verify cross lint}
+    name: gate (${{ matrix.job }})
+    env:
+      GOCACHE: /cache/build
+      GOMODCACHE: /cache/modules
+      GOLANGCI_LINT_CACHE: /cache/lint
     container:
       # The gate installs Debian 12's packages, whose clang reproduces the committed modules.
       image: golang:1.27-bookworm
@@ -26,8 +40,15 @@ jobs:
           persist-credentials: false
       - name: Let git use a clone that the runner's user owns
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - name: Run the gate
-        run: .ci/run
+      - uses: actions/cache@v5
+        with:
+          path: /cache
+          key: gate-${{ matrix.job }}-${{ hashFiles('**/go.sum') }}-${{ github.sha }}
+          restore-keys: |
+            gate-${{ matrix.job }}-${{ hashFiles('**/go.sum') }}-
+            gate-${{ matrix.job }}-
+      - name: Run a part of the gate
+        run: .ci/run ${{ matrix.stages }}
 
   # These two jobs run only when they are started by hand. They have not run yet; see docs/testing.md#other-systems.
   macos:

@@ -48,6 +48,7 @@ func TestBodies(t *testing.T) {
 			env.Setenv("TABLE", filepath.Join(repository, "examples", "tables", "br.json"))
 			env.Setenv("AT", "--network=net")
 			env.Setenv("XDG_CACHE_HOME", filepath.Join(env.WorkDir, ".cache"))
+			env.Setenv("GOGC", gcPercent)
 			env.Values[running] = &process{}
 			return os.WriteFile(filepath.Join(env.WorkDir, "sign.sh"), []byte(signScript), 0o600)
 		},

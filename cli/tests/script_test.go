@@ -78,6 +78,10 @@ func TestMain(m *testing.M) {
 	})
 }
 
+// gcPercent is GOGC for the scripts' processes. Their heaps are small, and the default would collect them even while a
+// command starts.
+const gcPercent = "400"
+
 // quickScripts are the scripts that `make test` runs. The first takes the program from an approval to an audit.
 var quickScripts = []string{
 	"testdata/script/network.txtar", "testdata/script/receipt.txtar", "testdata/script/usage.txtar",
@@ -144,6 +148,7 @@ func runScripts(t *testing.T, paths []string) {
 			env.Setenv("TENYEARS", tenYears) // its commands
 			env.Setenv("STRANGER", digest.Plain([]byte("no module")).String())
 			env.Setenv("XDG_CACHE_HOME", filepath.Join(env.WorkDir, ".cache"))
+			env.Setenv("GOGC", gcPercent)
 			env.Values[running] = &process{}
 			env.Values[subtestKey{}] = env.T()
 			return nil
@@ -245,6 +250,7 @@ func start(ts *testscript.TestScript, neg bool, args []string) {
 	p := ts.Value(running).(*process)
 	dir := ts.MkAbs(args[0])
 	c := exec.Command("lacre", append([]string{"dev", "--network", dir}, args[1:]...)...)
+	c.Env = append(os.Environ(), "GOGC="+gcPercent)
 	var stderr strings.Builder
 	c.Stderr = &stderr
 	out, err := c.StdoutPipe()
