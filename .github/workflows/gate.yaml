@@ -20,9 +20,9 @@ jobs:
         include: # the last job has every stage that the others lack
           - {job: test, stages: test}
           - {job: integration, stages: integration}
-          - {job: race, stages: race-short}
+          - {job: race, stages: race-short race-ledger}
           - {job: static, stages: verify cross lint}
-          - {job: others, stages: except test integration race-short verify cross lint}
+          - {job: others, stages: except test integration race-short race-ledger verify cross lint}
     name: gate (${{ matrix.job }})
     env:
       GOCACHE: /cache/build

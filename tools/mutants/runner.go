@@ -203,7 +203,7 @@ func (r *runner) runProcess(ctx context.Context, t test) (_ outcome, err error) 
 		return stopped, nil
 	case !cmd.ProcessState.Success():
 		return failed, nil
-	case !t.integration && bytes.Contains(out, []byte("this test runs in `make test-integration`")):
+	case !t.integration && bytes.Contains(out, []byte("this test runs in `make test-")): // integration or long
 		return postponed, nil
 	}
 	return passed, nil

@@ -14,7 +14,7 @@ import (
 )
 
 // This file lists every command, and records whether its cost may grow with the ledger, and why. `make age` runs the
-// list on ledgers of 4 and of 400 days, and the integration tier enforces it on a small pair of ledgers. Work inside
+// list on ledgers of 4 and of 400 days, and the long tier enforces it on a small pair of ledgers. Work inside
 // a node shows only in the reported times, which no test checks.
 //
 // To measure the last release, run `make upgrade` once, and then:
