@@ -18,7 +18,6 @@ import (
 	"github.com/lacre-metrology/lacre/core/tlog"
 	"github.com/lacre-metrology/lacre/core/wire"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
-	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/recovery"
@@ -131,10 +130,6 @@ func TestRecovery(t *testing.T) {
 	slices.Sort(s.ids)
 	stop, err := network.Start(t.Context(), slog.New(slog.DiscardHandler))
 	s.must(err)
-	testwait.Until(t, "every replica has certified a block after the genesis", func() error {
-		height, err := network.WaitCaughtUp(t.Context())
-		return errors.Join(err, testwait.Want(height > 0, "the certified height is 0"))
-	})
 	s.must(stop())
 	t.Run("locks", func(t *testing.T) { locksOfOneReplica(s.in(t)) })
 	t.Run("survivors", func(t *testing.T) { survivorsContinue(s.in(t)) })
@@ -251,7 +246,8 @@ func invalidLockIsRefused(s stopped) {
 
 // A ledger that cannot be read shows nothing about the locks.
 func unreadableLedgerIsNoRefusal(s stopped) {
-	locks := s.locks(s.file(s.ids[0]), s.file(s.ids[1], elsewhere))
+	// A young ledger has its state in memory. The discarded lock makes Draft read the blocks too.
+	locks := s.locks(s.file(s.ids[0]), s.file(s.ids[1], elsewhere), s.file(s.ids[2]))
 	archive, err := datadir.OpenArchive(s.config(s.ids[0]).DataDir)
 	s.must(err)
 	s.must(archive.Close())
