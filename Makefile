@@ -143,10 +143,12 @@ needs.race := gcc libc6-dev
 race: ## run the tests of PACKAGES (default: all) with the race detector
 	@$(NAME_MISSING) CGO_ENABLED=1 $(IN_MEMORY) go test -vet=off -race -timeout 45m $(TESTFLAGS) $(PACKAGES)
 
+# Tests on the real clock time out if the race detector's slow code also has to wait for a core.
 .PHONY: race-short
 needs.race-short := gcc libc6-dev
 race-short: ## run the tests of `test-short` with the race detector
-	@CGO_ENABLED=1 $(IN_MEMORY) $(RUN_TIER) quick '$(PACKAGES)' -race -short $(QUICK_FLAGS)
+	@CGO_ENABLED=1 $(IN_MEMORY) $(RUN_TIER) quick '$(PACKAGES)' -race -short $(QUICK_FLAGS) \
+		-p $(CORES) -parallel $(CORES)
 
 .PHONY: warm-cache
 warm-cache: # compiles what `test`, `verify`, `lint` and `race-short` of PACKAGES need, but writes only Go's cache
