@@ -1,7 +1,10 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"iter"
 	"time"
 
@@ -17,14 +20,30 @@ type Measurement struct {
 	Index      uint64    // position in the log
 	CapturedAt time.Time // by the meter's clock, in UTC
 
-	// Reading has the values. Its Assessment states whether they may be used, as far as the ledger showed when the
-	// measurement was read. A later statement can contest them.
+	// Reading has all measured values, even those that must not be used; Value returns the one to use. The Assessment
+	// is as far as the ledger showed when the measurement was read. A later statement can contest the values.
 	receipt.Reading
 	// Record is the decoded leaf, with the digests of the raw vector and the evidence.
 	Record *receipt.Measurement `json:"-"`
 
 	// Cursor resumes after this measurement. Only Follow, FollowAll and CatchUp set it.
 	Cursor Cursor
+}
+
+// ErrNoValue reports that a measurement has no value that may be used.
+var ErrNoValue = errors.New("no value to use")
+
+// Value returns the value to fine or bill by: the considered value or, if no national table applies, the first measured
+// value. If there is none, the error matches ErrNoValue and gives the reason.
+func (m *Measurement) Value() (receipt.Value, error) {
+	if m.Assessment.Use != receipt.CertifiedValue || len(m.Measured) == 0 {
+		return receipt.Value{}, fmt.Errorf("meter %s, counter %d has %w (%s)", m.Meter, m.Counter, ErrNoValue,
+			cmp.Or(m.Assessment.WhyNoValue(), "its module returns no values"))
+	}
+	if considered, ok := m.Considered.Value(); ok {
+		return considered, nil
+	}
+	return m.Measured[0].Value, nil
 }
 
 func newMeasurement(index uint64, m *receipt.Measurement, reading *receipt.Reading) *Measurement {

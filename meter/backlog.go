@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/meter/internal/outbox"
 )
 
@@ -41,4 +42,13 @@ func ReadBacklog(dir string) (Backlog, error) {
 		}
 	}
 	return b, nil
+}
+
+// ReadUnrecorded returns the samples in the outbox dir that are pending, and those that a gateway refused. Like
+// ReadBacklog, it takes no lock and writes nothing.
+func ReadUnrecorded(dir string) (pending, refused []*sample.Sample, err error) {
+	if pending, refused, err = outbox.PeekUnrecorded(outbox.Unlocked(dir)); err != nil {
+		return nil, nil, fmt.Errorf("read outbox: %w", err)
+	}
+	return pending, refused, nil
 }

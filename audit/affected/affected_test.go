@@ -147,7 +147,7 @@ func TestAffectedKnowsOwners(t *testing.T) {
 		",against,record,owner,site,module,algorithm,parameters,certificate,assessment,use,caveats") ||
 		!strings.HasSuffix(lines[5],
 			",'=a city,km 41,test 1.0.0,"+r.N.Algorithm.String()+",m-1/2,next certificate,unchallenged,certified,"+
-				"equivocationsUnproven") ||
+				"equivocationsUnproven,") ||
 		!strings.Contains(lines[7], "(not listed)") || !slices.Equal(reader.Total.Unowned, []string{"m-2", "m-3"}) {
 		t.Errorf("%s\n%v", b.String(), reader.Total.Unowned)
 	}
@@ -338,7 +338,7 @@ func TestRowsOfAFileAreRechecked(t *testing.T) {
 		r := relaid(t)
 		path := filepath.Join(t.TempDir(), "rows")
 		var rows []*measurements.Row
-		write := func() affected.Total {
+		write := func() []measurements.Change {
 			scope, err := find(t, r, affected.Question{Module: "test"})
 			if err != nil {
 				t.Fatal(err)
@@ -356,31 +356,36 @@ func TestRowsOfAFileAreRechecked(t *testing.T) {
 			if err := file.Close(); err != nil {
 				t.Fatal(err)
 			}
-			return reader.Total
+			return file.Changed
 		}
 		write()
 		if form == "earlier csv" {
 			text, err := os.ReadFile(path)
 			if err == nil {
-				err = os.WriteFile(path, regexp.MustCompile(`(,\w*){3}\n`).ReplaceAll(text, []byte("\n")), 0o600)
+				err = os.WriteFile(path, regexp.MustCompile(`(,[\w.]*){4}\n`).ReplaceAll(text, []byte("\n")), 0o600)
 			}
 			if err != nil {
 				t.Fatal(err)
 			}
 		}
-		if total := write(); len(total.Stale) != 0 {
-			t.Errorf("%s, before any objection: %v", form, total.Stale)
+		if changed := write(); len(changed) != 0 {
+			t.Errorf("%s, before any objection: %v", form, changed)
 		}
 		r.N.Accept(r.N.Sign(r.N.Doubt("meter/m-1", &recordv1.CaptureSpan{FromUnixNano: rows[1].CapturedAtUnixNano,
 			UntilUnixNano: rows[5].CapturedAtUnixNano}), statetest.Body()))
 		r.N.Measure([]int{0, 1}, receipttest.Capture{Meter: "m-1", Samples: receipttest.Pulse(600, 5)})
-		for range 2 { // the second run reads the row that the first one added
-			total := write()
-			if len(total.Stale) != 1 || total.Stale[0].Outcome != receipt.OutcomeContested ||
-				!slices.Equal(total.Stale[0].Counters, measurements.Counters{{First: 3, Last: 5}}) || // 2 is a refusal
-				!strings.Contains(total.String(), "out of date") {
-				t.Errorf("%s: %v\n%s", form, total.Stale, &total)
-			}
+		changed := write()
+		if len(changed) != 1 || !strings.HasPrefix(changed[0].Headline, "Contested") ||
+			!slices.Equal(changed[0].Counters, measurements.Counters{{First: 3, Last: 5}}) { // 2 is a refusal
+			t.Errorf("%s: changed %v", form, changed)
+		}
+		// A file without the assessment's columns cannot show that it was updated.
+		if changed := write(); form != "earlier csv" && len(changed) != 0 {
+			t.Errorf("%s, once updated: changed %v", form, changed)
+		}
+		text, err := os.ReadFile(path)
+		if n := len(regexp.MustCompile(`(?m)^.*Contested.*$`).FindAll(text, -1)); err != nil || n != 3 {
+			t.Errorf("%s: %d rows are contested, want 3: %v\n%s", form, n, err, text)
 		}
 	}
 }

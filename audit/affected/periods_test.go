@@ -140,7 +140,7 @@ func TestAnOutputFileOfAnotherPeriodIsRefused(t *testing.T) {
 		var appended []uint64
 		var readErr error
 		for row, err := range reader.Rows(t.Context()) {
-			if readErr = err; err == nil {
+			if readErr = err; err == nil && row.Replaces == nil {
 				appended = append(appended, row.Counter)
 			}
 		}

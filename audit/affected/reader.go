@@ -46,9 +46,7 @@ type Total struct {
 	// list incomplete.
 	InFlight []Gap                 `json:"inFlight,omitempty"`
 	Outcomes measurements.Outcomes `json:"outcomes,omitempty"` // Measurements, broken down by outcome
-	// Stale lists the rows that an existing file shows as usable but that no longer are.
-	Stale []measurements.Stale `json:"stale,omitempty"`
-	Zone  *time.Location       `json:"-"` // time zone that String uses; nil means UTC
+	Zone     *time.Location        `json:"-"`                  // time zone that String uses; nil means UTC
 
 	first, last int64
 	// Unconfirmed is a notice that only replaced keys certify the ledger (rule B6).
@@ -72,7 +70,7 @@ type Reader struct {
 	// toMatch has, per part, the counters in the output file that were captured outside the period. Only their
 	// values show whether they cover it, so they are read again.
 	toMatch []measurements.Counters
-	usable  [][]measurements.Place // per part: the rows in have that show a usable value
+	earlier [][]measurements.Place // per part: the rows of the output file
 	of      map[string][]int       // indices of each meter's parts
 
 	meter string // meter of the part being yielded
@@ -82,7 +80,7 @@ type Reader struct {
 func (s *Scope) Reader(client ledgerv1.LedgerServiceClient, o Options) *Reader {
 	client = canaries.SourceOf(client) // the readers of all parts share one proof of the tests
 	r := &Reader{scope: s, client: client, Options: o, have: make([]measurements.Counters, len(s.Parts)),
-		of: map[string][]int{}, usable: make([][]measurements.Place, len(s.Parts)),
+		of: map[string][]int{}, earlier: make([][]measurements.Place, len(s.Parts)),
 		Total: Total{CertifiedHeight: s.CertifiedHeight, AsOf: s.AsOf, Missing: []Gap{}, Open: []Gap{}}}
 	r.Total.Unconfirmed = s.unconfirmed
 	r.toMatch = make([]measurements.Counters, len(s.Parts))
@@ -108,9 +106,7 @@ func (r *Reader) Have(p measurements.Place) error {
 			} else {
 				r.toMatch[i] = r.toMatch[i].With(counter)
 			}
-			if p.Usable {
-				r.usable[i] = append(r.usable[i], p)
-			}
+			r.earlier[i] = append(r.earlier[i], p)
 			return nil
 		}
 	}
@@ -129,11 +125,10 @@ type found struct {
 	row         *measurements.Row
 	err         error
 	whole       *measurements.Whole
-	stale       []measurements.Stale // set together with whole
 }
 
-// Rows yields the verified measurements, ordered by meter and then by counter. It yields the same errors as
-// measurements.Reader.
+// Rows yields the verified measurements, ordered by meter and then by counter. After each part, it yields the rows that
+// replace those of the output file; see Have. It yields the same errors as measurements.Reader.
 func (r *Reader) Rows(ctx context.Context) iter.Seq2[*measurements.Row, error] {
 	return func(yield func(*measurements.Row, error) bool) {
 		var reading sync.WaitGroup
@@ -202,8 +197,12 @@ func (r *Reader) read(ctx context.Context, client ledgerv1.LedgerServiceClient, 
 		send(found{err: err})
 		return
 	}
-	stale, err := reader.Recheck(ctx, r.usable[i])
-	send(found{whole: whole, stale: stale, unconfirmed: unconfirmed, err: err})
+	for row, err := range reader.Recheck(ctx, r.earlier[i]) {
+		if !send(found{row: row, err: err}) {
+			return
+		}
+	}
+	send(found{whole: whole, unconfirmed: unconfirmed})
 }
 
 // part yields the rows of part i. It returns false if iteration must stop.
@@ -225,16 +224,19 @@ func (r *Reader) part(i int, rows <-chan found, yield func(*measurements.Row, er
 		case f.whole != nil:
 			r.Total.conclude(part.Meter, f.whole)
 			r.Total.Unconfirmed = cmp.Or(r.Total.Unconfirmed, f.unconfirmed)
-			r.Total.Stale = append(r.Total.Stale, f.stale...)
 			return true
 		case f.row.Basis == nil && r.toMatch[i].Has(f.row.Counter):
 			yield(nil, fmt.Errorf("the output file has counter %d of meter %s, which is outside the request: "+
 				"write a new file", f.row.Counter, part.Meter))
 			return false
-		case f.row.Basis == nil, r.toMatch[i].Has(f.row.Counter):
+		case f.row.Basis == nil:
 			continue
+		case f.row.Replaces != nil:
+		case r.toMatch[i].Has(f.row.Counter):
+			continue
+		default:
+			r.Total.add(f.row)
 		}
-		r.Total.add(f.row)
 		if !yield(f.row, nil) {
 			return false
 		}
@@ -259,7 +261,7 @@ func (r *Reader) owner(meter string) string {
 
 func (t *Total) add(r *measurements.Row) {
 	t.Measurements++
-	t.Outcomes.Add(r.Assessment.Outcome)
+	t.Outcomes.Add(&r.Assessment)
 	if r.Refused {
 		t.Refused++
 	}
@@ -329,8 +331,6 @@ func (t *Total) String() string {
 	switch {
 	case t.Unconfirmed != "":
 		b.WriteString("not known to be complete: the ledger is not confirmed\n")
-	case t.Complete && len(t.Stale) > 0:
-		b.WriteString("complete: no counter of these meters is missing, but earlier rows of the file are out of date\n")
 	case t.Complete:
 		b.WriteString("complete: no counter of these meters is missing\n")
 	}

@@ -236,13 +236,13 @@ func (f *fleet) answer(r *fleetReplica, scope *affected.Scope, have []measuremen
 	return lines, nil
 }
 
-// placesOf returns every second row of an answer, as a file that shows it as usable has it.
+// placesOf returns every second row of an answer, as a file has it.
 func (f *fleet) placesOf(lines []string) (places []measurements.Place) {
 	for i := 0; i < len(lines)-1; i += 2 {
 		var row measurements.Row
 		f.must(json.Unmarshal([]byte(lines[i]), &row))
 		places = append(places, measurements.Place{Meter: row.Meter, Counter: row.Counter, Record: row.Record,
-			CapturedAt: row.CapturedAt, Usable: !row.Refused})
+			CapturedAt: row.CapturedAt})
 	}
 	return places
 }

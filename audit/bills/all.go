@@ -50,9 +50,9 @@ type Summary struct {
 // All reads the blocks once, proven against one checkpoint, and keeps about 400 bytes for each meter. It reads from
 // the start of the period to the newest block, because an interval or a copy of it can be signed at any later time. It
 // then walks through the certified register, so a replica can hide neither a meter nor a measurement. If a statement
-// may object to a meter's values, if the meter has many gaps or any overlap, or if it is a charging station, All reads
-// that meter's receipts, as Read does, and fails if they lack one that the bill needs from the start of the period
-// on. Otherwise a waveform meter gets no opening and closing readings.
+// may object to a meter's values, if the meter has many gaps, any overlap or error flags, or if it is a charging
+// station, All reads that meter's receipts, as Read does, and fails if they lack one that the bill needs from the start
+// of the period on. Otherwise a waveform meter gets no opening and closing readings.
 func (l Ledger) All(ctx context.Context, o billing.Options, visit func(*billing.Bill) error) (Summary, error) {
 	if err := checkPassOptions(&o); err != nil {
 		return Summary{}, err
@@ -115,7 +115,6 @@ type passMeter struct {
 	found          tally        // its receipts must include these
 	needsReceipts  bool         // the pass cannot bill the meter, and Meter is not valid
 	unsynchronised bool         // a billed sample has a clock that was not synchronised
-	flagged        bool         // a billed sample has status flags
 }
 
 // newPass proves the newest register, and reads the canary tests up to it.
@@ -231,14 +230,14 @@ func (p *pass) addMeasurement(leaf []byte, risk billing.CanaryRisk) error {
 	if err != nil {
 		return err
 	}
-	billedCanary := false
+	needsAssessment := false
 	if !billed.Empty() {
 		m.cover(billed.From, found.Sample.CapturedAtUnixNano+1)
 		m.recordCaveats(found)
 		m.CanaryRisk = max(m.CanaryRisk, risk)
-		billedCanary = p.ledger.tests.Tested(id, found.Sample.Counter)
+		needsAssessment = found.Sample.StatusFlags != 0 || p.ledger.tests.Tested(id, found.Sample.Counter)
 	}
-	if billedCanary || m.Size() > maxMeterSize {
+	if needsAssessment || m.Size() > maxMeterSize {
 		m.needsReceipts = true
 		m.Meter = billing.Meter{} // frees the spans
 	}
@@ -258,9 +257,6 @@ func (m *passMeter) recordCaveats(found *receipt.Measurement) {
 	clock := found.Sample.ClockSync
 	if clock != recordv1.ClockSync_CLOCK_SYNC_SYNCHRONISED && clock != recordv1.ClockSync_CLOCK_SYNC_HOLDOVER {
 		m.unsynchronised = true
-	}
-	if found.Sample.StatusFlags != 0 {
-		m.flagged = true
 	}
 }
 
@@ -349,9 +345,6 @@ func (m *passMeter) assessUnchallenged(origin string, asOf time.Time) *receipt.A
 	}
 	if m.unsynchronised {
 		facts.Caveats = append(facts.Caveats, receipt.CaveatClock)
-	}
-	if m.flagged {
-		facts.Caveats = append(facts.Caveats, receipt.CaveatStatusFlags)
 	}
 	if m.module.instrument.Intervals {
 		facts.Caveats = append(facts.Caveats, receipt.CaveatCountsOnly)

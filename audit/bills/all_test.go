@@ -68,9 +68,7 @@ func TestReceiptsAndThePassGiveTheSameWarnings(t *testing.T) {
 	start := verified.Truncate(time.Hour).Add(-2 * time.Hour)
 	result = hours(t, start, 1)[0]
 	index := n.Measure([]int{0, 1}, receipttest.Capture{Meter: "a", Samples: receipttest.Pulse(900, 5),
-		Header: func(h *header.Header) {
-			h.ClockSync, h.StatusFlags = recordv1.ClockSync_CLOCK_SYNC_NOT_SYNCHRONISED, 1
-		}})[0]
+		Header: func(h *header.Header) { h.ClockSync = recordv1.ClockSync_CLOCK_SYNC_NOT_SYNCHRONISED }})[0]
 
 	ledger := Ledger{Client: &measurementstest.Replica{N: n}, Trust: n.Trust()}
 	b, err := ledger.Read(t.Context(), []string{"a"}, billing.Options{})
@@ -88,7 +86,7 @@ func TestReceiptsAndThePassGiveTheSameWarnings(t *testing.T) {
 	m.recordCaveats(found)
 	got := m.assessUnchallenged(n.Trust().Origin(), day).Caveats
 	got = append(got, receipt.CaveatEquivocationsUnproven) // this replica has no register, which a pass needs
-	if len(got) < 4 || !slices.Equal(got, b.Assessment.Caveats) {
+	if len(got) < 3 || !slices.Equal(got, b.Assessment.Caveats) {
 		t.Errorf("the pass gives the caveats %v, and the receipts %v", got, b.Assessment.Caveats)
 	}
 }

@@ -164,7 +164,7 @@ func TestVerdicts(t *testing.T) {
 		verdict receipt.Verdict
 		says    string
 	}{
-		"genuine": {xmlOf(digits, record), receipt.Verified, "compare it with the one on the station's label"},
+		"genuine": {xmlOf(digits, record), receipt.Undecidable, "which a forger could have included"},
 		"another reading": {xmlOf(digits, strings.Replace(record, "1012.345", "1092.345", 1)), receipt.Refuted,
 			"NOT GENUINE"},
 		"another key":  {xmlOf(hex.EncodeToString(other), record), receipt.Refuted, "belongs to another station"},

@@ -32,7 +32,7 @@ type Checked struct {
 	key *Key // the key that was tried
 }
 
-// Energy is the content of a session whose records are all genuine.
+// Energy is the content of a session whose signatures are valid. It is only a claim unless its records are verified.
 type Energy struct {
 	Station  Station `json:"station"`
 	Pages    string  `json:"pages"`
@@ -71,8 +71,30 @@ type Report struct {
 	Other []string `json:"other,omitempty"`
 }
 
-// Verify checks all records with the key or, if that is nil, with the key that came with each record.
+// Verify checks all records with the station's key, which the caller must have from another source than the records.
+// If key is nil, it uses the key that came with each record. That can refute a record, but never verify it, because a
+// forger includes a key too.
 func Verify(records []*Record, key *Key) *Report {
+	report := VerifySignatures(records, key)
+	if key != nil {
+		return report
+	}
+	for i := range report.Records {
+		if c := &report.Records[i]; c.Verdict == receipt.Verified {
+			c.Verdict = receipt.Undecidable
+			c.Why = "it is signed with the key that came with it, which a forger could have included"
+			c.Remedy = keyRemedy
+		}
+	}
+	if report.Verdict == receipt.Verified {
+		report.Verdict = receipt.Undecidable
+	}
+	return report
+}
+
+// VerifySignatures is like Verify, but also accepts the key that came with a record. The caller must find out whose
+// key that is.
+func VerifySignatures(records []*Record, key *Key) *Report {
 	report := &Report{Verdict: receipt.Verified, Records: checkAll(records, key)}
 	var signers []string
 	genuine := map[string][]*Record{}
@@ -236,9 +258,6 @@ func check(r *Record, key *Key) Checked {
 	c.Verdict = receipt.Verified
 	c.Why = "the holder of the key signed exactly this"
 	c.Warning = key.Point().Curve.Warning()
-	if c.KeyFrom == "file" {
-		c.Why += "; the key came with the record, so compare it with the one on the station's label"
-	}
 	return c
 }
 

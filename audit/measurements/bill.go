@@ -171,7 +171,8 @@ type billReader struct {
 // rows reads from the meter's first row, because the opening readings need all earlier windows.
 func (r *billReader) rows(ctx context.Context, from int64) iter.Seq2[billing.Row, error] {
 	return func(yield func(billing.Row, error) bool) {
-		r.reader, r.totals = New(r.client, r.options), NewTotals(r.options.Meter, nil, nil)
+		r.reader = New(r.client, r.options)
+		r.totals = &Totals{Meter: r.options.Meter, deductsNothing: true}
 		for row, err := range r.reader.Rows(ctx) {
 			if err != nil {
 				yield(billing.Row{}, err)
@@ -298,7 +299,7 @@ func (b *Bill) describeSessions(closed *billing.Bill, bounded bool) error {
 	b.From = notation.Time(closed.From)
 	b.Until = notation.Time(closed.Until)
 	for _, session := range s.Sessions {
-		b.Outcomes.Add(session.Assessment.Outcome)
+		b.Outcomes.Add(session.Assessment)
 		b.Assessment = cmp.Or(b.Assessment, session.Assessment)
 		if !session.Billed {
 			continue

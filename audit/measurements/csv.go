@@ -20,9 +20,9 @@ var (
 	basis = []string{"owner", "site", "module", "algorithm", "parameters", "certificate"}
 )
 
-// assessed lists the last columns. Files of earlier releases lack them, and are continued without
-// them.
-var assessed = []string{"assessment", "use", "caveats"}
+// assessed lists the last columns. Files of earlier releases lack all of them or the last one, and are continued as
+// they are.
+var assessed = []string{"assessment", "use", "caveats", "not_to_be_used"}
 
 // development is the extra column for rows of a development network.
 const development = "development_network"
@@ -37,7 +37,7 @@ type CSV struct {
 
 	fields   []approval.Field // value columns; if nil, taken from the first row
 	trailing []string
-	assessed []string // nil in a file of an earlier release
+	assessed []string // shorter in a file of an earlier release
 	header   []string
 	dropped  []string
 
@@ -101,7 +101,8 @@ func (c *CSV) Write(r *Row) error {
 	for i, caveat := range r.Assessment.Caveats {
 		caveats[i] = string(caveat)
 	}
-	copy(cells[end:], []any{r.Assessment.Outcome, r.Assessment.Use, strings.Join(caveats, " ")})
+	copy(cells[end:], []any{r.Assessment.Outcome, r.Assessment.Use, strings.Join(caveats, " "),
+		table.Verbatim(r.Considered.NotToBeUsed)})
 	return c.out.Row(cells...)
 }
 
@@ -128,7 +129,7 @@ func (c *CSV) place(r *Row) []int {
 // trailing returns the cells after the values, in column order.
 func (r *Row) trailing() []any {
 	considered, of := &r.Considered, ""
-	if considered.Considered != "" {
+	if considered.Considered != "" || considered.NotToBeUsed != "" {
 		of = column(considered.Name, considered.Unit)
 	}
 	cells := []any{table.Verbatim(considered.Considered), of, table.Verbatim(considered.PermissibleError),

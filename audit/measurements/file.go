@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,19 +26,23 @@ type Writer interface {
 	Flush() error
 }
 
-// File is a CSV or JSON file to which rows are appended. Opening it removes an incomplete last line. Have holds
-// the counters of the complete rows.
+// File is a CSV or JSON file to which rows are appended, and whose earlier rows are replaced if their assessment has
+// changed. Opening it removes an incomplete last line.
 type File struct {
-	Writer
-	Have Counters
-	// Usable lists the rows that show a usable value; see Reader.Recheck. OpenMany leaves it
-	// nil.
-	Usable []Place
-	// Unusable counts the rows that show no value to use, except refusals and canaries.
-	Unusable uint64
+	Have Counters // of the complete rows; OpenMany leaves it nil
+	// Earlier lists the rows that were there already; see Reader.Recheck. OpenMany leaves it nil.
+	Earlier []Place
+	// Changed lists the earlier rows that have got another outcome or use.
+	Changed []Change
+	// Dropped is as in CSV.
+	Dropped func(column string, counter uint64)
 
-	file   *os.File
-	buffer *bufio.Writer
+	path    string
+	file    *os.File
+	buffer  *bufio.Writer
+	encoder Writer       // writes to line
+	line    bytes.Buffer // the row that is being written
+	updates updates
 }
 
 // OtherFileError indicates that the rows cannot be appended to an existing file.
@@ -53,7 +58,9 @@ type Place struct {
 	Counter    uint64
 	CapturedAt string // RFC 3339
 	Record     uint64
-	Usable     bool // the row shows a value without an objection
+
+	line  int // in the file, from 1
+	shows shownAssessment
 
 	// uncertain is set if the row's uncertainty may exceed its permissible error. Earlier releases showed such a
 	// row as usable.
@@ -67,8 +74,26 @@ type Place struct {
 	// invalid is set if one of the row's values may make the result invalid. Earlier releases showed such a row as
 	// usable.
 	invalid bool
-	// valueless is set for a refusal or a canary, of which no value is expected.
-	valueless bool
+	refused bool
+}
+
+// A shownAssessment is what a row of a file states. It is zero if the file's release wrote no assessments.
+type shownAssessment struct {
+	outcome receipt.Outcome
+	use     receipt.ValueKind
+	// lapsing is set if a caveat rules the value out, or may have ended.
+	lapsing bool
+}
+
+func shownOf(a *receipt.Assessment) shownAssessment {
+	return shownAssessment{outcome: a.Outcome, use: a.Use,
+		lapsing: slices.Contains(a.Caveats, receipt.CaveatStatusFlags) ||
+			slices.Contains(a.Caveats, receipt.CaveatRegistrationCorrected)}
+}
+
+// isPlain reports whether the row stays right as long as no statement concerns it.
+func (p *Place) isPlain() bool {
+	return p.shows == shownAssessment{outcome: receipt.OutcomeUnchallenged, use: receipt.CertifiedValue}
 }
 
 // mayBeInvalid reports whether a decimal value may be an extreme of int64 or a negative uncertainty. The name may be
@@ -96,9 +121,7 @@ func Open(path, meter string, asJSON bool) (*File, error) {
 			return fmt.Errorf("belongs to meter %.80s", p.Meter)
 		}
 		f.Have = f.Have.With(Span{p.Counter, p.Counter})
-		if p.Usable {
-			f.Usable = append(f.Usable, p)
-		}
+		f.Earlier = append(f.Earlier, p)
 		return nil
 	})
 	if err != nil {
@@ -118,37 +141,52 @@ func OpenMany(path string, asJSON bool, fields []approval.Field, take func(Place
 }
 
 func (f *File) open(path string, asJSON bool, newCSV func(io.Writer) *CSV, take func(Place) error) error {
-	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644) //nolint:gosec // the table is meant to be shared.
-	if err != nil {
+	f.path = path
+	if err := f.lock(); err != nil {
 		return err
 	}
-	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() { // a device or pipe could block forever
-		return errors.Join(err, &OtherFileError{path, "it is not a regular file"}, file.Close())
+	c := newCSV(&f.line)
+	c.Dropped = func(column string, counter uint64) {
+		if f.Dropped != nil {
+			f.Dropped(column, counter)
+		}
 	}
-	// Two writers would duplicate every row. On a file system without locks, a second writer goes
-	// undetected.
-	if errors.Is(portable.TryLock(file), portable.ErrLocked) {
-		return errors.Join(&OtherFileError{path, "another command is appending to it"}, file.Close())
-	}
-	f.file, f.buffer = file, bufio.NewWriterSize(file, 64<<10)
-	c := newCSV(f.buffer)
-	f.Writer = c
+	f.encoder = c
 	parse, begins := c.again, strings.Join(leading, ",")
 	if asJSON {
-		f.Writer = NewJSON(f.buffer)
+		f.encoder = NewJSON(&f.line)
 		parse = againJSON
 		begins = `{"meter":"`
 	}
 	whole, err := f.read(parse, begins, take)
 	if err == nil {
-		err = file.Truncate(whole)
+		err = f.file.Truncate(whole)
 	}
 	if err == nil {
-		_, err = file.Seek(whole, io.SeekStart)
+		_, err = f.file.Seek(whole, io.SeekStart)
 	}
 	if err != nil {
-		return errors.Join(err, file.Close())
+		return errors.Join(err, f.file.Close())
 	}
+	return nil
+}
+
+// lock opens or creates the file, and takes its lock.
+func (f *File) lock() error {
+	file, err := os.OpenFile(f.path, os.O_RDWR|os.O_CREATE, 0o644) //nolint:gosec // the table is meant to be shared.
+	if err != nil {
+		return err
+	}
+	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() { // a device or pipe could block forever
+		return errors.Join(err, &OtherFileError{f.path, "it is not a regular file"}, file.Close())
+	}
+	// Two writers would duplicate every row. On a file system without locks, a second writer goes
+	// undetected.
+	if errors.Is(portable.TryLock(file), portable.ErrLocked) {
+		return errors.Join(&OtherFileError{f.path, "another command is appending to it"}, file.Close())
+	}
+	f.file = file
+	f.buffer = bufio.NewWriterSize(file, 64<<10)
 	return nil
 }
 
@@ -183,22 +221,40 @@ func (f *File) read(parse func([]byte) (*Place, error), begins string, take func
 			return 0, &OtherFileError{f.file.Name(), fmt.Sprintf("line %d is not a row of measurements (%v)", n, err)}
 		}
 		if place != nil {
+			place.line = n
 			if err := take(*place); err != nil {
 				return 0, &OtherFileError{f.file.Name(), fmt.Sprintf("line %d %v", n, err)}
-			}
-			if !place.Usable && !place.valueless {
-				f.Unusable++
 			}
 		}
 		whole += int64(len(line))
 	}
 }
 
-// Flush writes any buffered rows.
-func (f *File) Flush() error { return errors.Join(f.Writer.Flush(), f.buffer.Flush()) }
+// Write appends a row or, if it replaces an earlier one, keeps it for Update.
+func (f *File) Write(r *Row) error {
+	f.line.Reset()
+	if err := errors.Join(f.encoder.Write(r), f.encoder.Flush()); err != nil {
+		return err
+	}
+	if r.Replaces != nil {
+		f.noteChange(r)
+		return f.updates.add(r.Replaces.line, f.line.Bytes(), filepath.Dir(f.path))
+	}
+	_, err := f.buffer.Write(f.line.Bytes())
+	return err
+}
 
-// Close flushes, syncs and closes the file.
-func (f *File) Close() error { return errors.Join(f.Flush(), f.file.Sync(), f.file.Close()) }
+// Flush writes any buffered rows.
+func (f *File) Flush() error { return f.buffer.Flush() }
+
+// Close updates, syncs and closes the file.
+func (f *File) Close() error {
+	if err := f.Update(); err != nil {
+		_ = f.file.Close() // Update may have closed it
+		return err
+	}
+	return errors.Join(f.Flush(), f.file.Sync(), f.file.Close())
+}
 
 // again parses a previously written line. It returns nil for the first line, which is
 // the header.
@@ -209,8 +265,11 @@ func (c *CSV) again(line []byte) (*Place, error) {
 	}
 	if c.header == nil {
 		end := len(cells)
-		if end > len(assessed) && slices.Equal(cells[end-len(assessed):], assessed) {
-			c.assessed, end = assessed, end-len(assessed)
+		for _, last := range [][]string{assessed, assessed[:len(assessed)-1]} {
+			if len(cells) > len(last) && slices.Equal(cells[len(cells)-len(last):], last) {
+				c.assessed = last
+				end -= len(last)
+			}
 		}
 		if cells[end-1] == development {
 			c.trailing = append(slices.Clone(c.trailing), development)
@@ -231,11 +290,14 @@ func (c *CSV) again(line []byte) (*Place, error) {
 	cell := func(name string) string { return cells[end-len(c.trailing)+slices.Index(c.trailing, name)] }
 	counter, badCounter := strconv.ParseUint(cells[1], 10, 64)
 	record, badRecord := strconv.ParseUint(cell("record"), 10, 64)
-	usable := cells[4] == "VALID" && cells[5] != "late" && (cell("against") == "" || cell("against") == standingUnknown)
-	valueless := cells[4] != "VALID"
+	var shows shownAssessment
 	if c.assessed != nil {
-		usable = cells[end+slices.Index(assessed, "use")] != string(receipt.NoValue)
-		valueless = valueless || cells[end+slices.Index(assessed, "assessment")] == string(receipt.OutcomeCanary)
+		a := receipt.Assessment{Outcome: receipt.Outcome(strings.Clone(cells[end])),
+			Use: receipt.ValueKind(strings.Clone(cells[end+1]))}
+		for caveat := range strings.FieldsSeq(cells[end+2]) {
+			a.Caveats = append(a.Caveats, receipt.Caveat(caveat))
+		}
+		shows = shownOf(&a)
 	}
 	var uncertainty string
 	if i := slices.Index(c.header, uncertaintyColumn(cell("considered_of"))); i >= 0 {
@@ -248,9 +310,9 @@ func (c *CSV) again(line []byte) (*Place, error) {
 	// Clone the strings so that the line is not retained.
 	return &Place{
 		Meter: strings.Clone(cells[0]), Counter: counter, CapturedAt: strings.Clone(cells[2]), Record: record,
-		Usable: usable, uncertain: mayExceed(uncertainty, cell("permissible_error")),
+		shows: shows, uncertain: mayExceed(uncertainty, cell("permissible_error")),
 		unconsidered: cell("considered") == "", lacksUncertainty: uncertainty == "", invalid: invalid,
-		valueless: valueless,
+		refused: cells[4] != "VALID",
 	}, errors.Join(badCounter, badRecord)
 }
 
@@ -263,21 +325,18 @@ func uncertaintyColumn(heading string) string {
 func againJSON(line []byte) (*Place, error) {
 	var row struct {
 		Place
-		Refused, Late bool
-		Against       []string
-		Measured      []struct{ Name, Text string }
-		Considered    struct{ Considered, ExpandedUncertainty, PermissibleError string }
-		Assessment    *receipt.Assessment // earlier releases wrote none
+		Refused    bool
+		Measured   []struct{ Name, Text string }
+		Considered struct{ Considered, ExpandedUncertainty, PermissibleError string }
+		Assessment *receipt.Assessment // earlier releases wrote none
 	}
 	if err := json.Unmarshal(line, &row); err != nil {
 		return nil, err
 	}
 	place := row.Place
-	place.Usable = !row.Refused && !row.Late && len(row.Against) == 0
-	place.valueless = row.Refused
+	place.refused = row.Refused
 	if row.Assessment != nil {
-		place.Usable = row.Assessment.Use != receipt.NoValue
-		place.valueless = row.Refused || row.Assessment.Outcome == receipt.OutcomeCanary
+		place.shows = shownOf(row.Assessment)
 	}
 	place.uncertain = mayExceed(row.Considered.ExpandedUncertainty, row.Considered.PermissibleError)
 	place.unconsidered = row.Considered.Considered == ""

@@ -80,6 +80,7 @@ type Row struct {
 	EndsAtUnixNano     int64                `json:"-"` // end of the last sample's interval, from the sample rate
 	First              bool                 `json:"-"` // this is the meter's very first sample
 	Measurement        *receipt.Measurement `json:"-"`
+	Replaces           *Place               `json:"-"` // set only by Reader.Recheck
 }
 
 // Basis describes what a measurement depends on. It is set only in lists of many meters (package

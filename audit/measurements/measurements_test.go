@@ -77,11 +77,11 @@ func TestRowsHaveNamesUnitsAndConsideredValues(t *testing.T) {
 	}
 	want := []string{
 		"meter,counter,result,disposition,mass (kg),mass_expanded_uncertainty (kg),axles," +
-			"considered,considered_of,permissible_error,no_considered_value,against,assessment,use,caveats",
-		"m-1,1,VALID,on time,28.567,0.020,2,21.567,mass (kg),7,,,unchallenged,certified,equivocationsUnproven",
-		"m-1,2,TOO_LIGHT,on time,,,,,,,the algorithm refused to measure: TOO_LIGHT,,refused,none,equivocationsUnproven",
-		"m-1,3,VALID,on time,22.167,0.020,2,15.167,mass (kg),7,,,unchallenged,certified,equivocationsUnproven",
-		"m-1,4,VALID,on time,25.367,0.020,2,18.367,mass (kg),7,,,unchallenged,certified,equivocationsUnproven",
+			"considered,considered_of,permissible_error,no_considered_value,against,assessment,use,caveats,not_to_be_used",
+		"m-1,1,VALID,on time,28.567,0.020,2,21.567,mass (kg),7,,,unchallenged,certified,equivocationsUnproven,",
+		"m-1,2,TOO_LIGHT,on time,,,,,,,the algorithm refused to measure: TOO_LIGHT,,refused,none,equivocationsUnproven,",
+		"m-1,3,VALID,on time,22.167,0.020,2,15.167,mass (kg),7,,,unchallenged,certified,equivocationsUnproven,",
+		"m-1,4,VALID,on time,25.367,0.020,2,18.367,mass (kg),7,,,unchallenged,certified,equivocationsUnproven,",
 	}
 	if got := table(t, rows); !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

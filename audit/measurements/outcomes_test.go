@@ -16,11 +16,14 @@ func TestNoTableShowsAnUnusableValueAsUsable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	rows[0].Considered = receipt.Considered{NotToBeUsed: rows[0].Considered.Considered, Unit: "kg"}
 	for want, facts := range map[string]receipt.Facts{
 		"(28.567 ± 0.020)  LATE (21.567 kg) [1]":      {Late: true},
 		"(28.567 ± 0.020)  CONTESTED (21.567 kg) [1]": {Objections: []receipt.Objection{{ID: receipt.MeterSealBroken}}},
 		"-  CORRECTED [1]":                            {Objections: []receipt.Objection{{ID: receipt.ParametersCorrected}}},
-		"28.567 ± 0.020  21.567 kg [1]":               {},
+		"(28.567 ± 0.020)  UNKNOWN (21.567 kg) [1]":   {},
+		"(28.567 ± 0.020)  ERROR FLAGS (21.567 kg)": {AsOf: rows[0].Assessment.AsOf,
+			Caveats: []receipt.Caveat{receipt.CaveatStatusFlags}},
 	} {
 		facts.Verdict = receipt.Verified
 		rows[0].Assessment = receipt.Assess(facts)

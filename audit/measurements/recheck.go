@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -13,67 +14,45 @@ import (
 	"github.com/lacre-metrology/lacre/internal/reading/blocks"
 )
 
-// Stale names rows that a file shows as usable although later statements object to them, or although they are
-// invalid or too uncertain.
-type Stale struct {
-	Meter    string          `json:"meter"`
-	Outcome  receipt.Outcome `json:"outcome"`
-	Headline string          `json:"headline"`
-	Counters Counters        `json:"counters"`
+// Recheck yields today's rows for those rows of a file that may be out of date, each with Replaces set. To find them,
+// it fetches a few rows for the parameters and the statements. Errors are as in Rows.
+func (r *Reader) Recheck(ctx context.Context, places []Place) iter.Seq2[*Row, error] {
+	return func(yield func(*Row, error) bool) {
+		places = slices.DeleteFunc(slices.Clone(places), func(p Place) bool { return p.refused }) // that is final
+		slices.SortFunc(places, func(a, b Place) int { return cmp.Compare(a.Counter, b.Counter) })
+		whole := New(r.client, Options{Trust: r.options.Trust, Meter: r.options.Meter}) // the file may exceed the period
+		figures := r.newInterpreter()
+		for len(places) > 0 {
+			first, n, err := whole.sameParameters(ctx, places, figures)
+			if err == nil {
+				err = r.checkSettled(first)
+			}
+			var outdated []Place
+			if err == nil {
+				outdated, err = mayBeOutdated(first, places[:n])
+			}
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			if !whole.reread(ctx, outdated, figures, yield) {
+				return
+			}
+			places = places[n:]
+		}
+	}
 }
 
-// String formats s as one line.
-func (s Stale) String() string {
-	return fmt.Sprintf("meter %s, %s (%d in all): %s", s.Meter,
-		Span{s.Counters[0].First, s.Counters[len(s.Counters)-1].Last}, s.Counters.Count(), s.Headline)
-}
-
-// Recheck reassesses the rows that a file shows as usable, and returns those that no longer are. It fetches a few
-// rows, to learn the parameters and statements, and those whose assessment depends on more than the file shows.
-func (r *Reader) Recheck(ctx context.Context, places []Place) ([]Stale, error) {
-	slices.SortFunc(places, func(a, b Place) int { return cmp.Compare(a.Counter, b.Counter) })
-	whole := New(r.client, Options{Trust: r.options.Trust, Meter: r.options.Meter}) // the file may exceed the period
-	if len(places) == 0 {
-		return nil, nil
+// checkSettled reports a row of a source that ends under replaced keys, as Options.Unconfirmed describes.
+func (r *Reader) checkSettled(row *Row) error {
+	switch {
+	case !row.Assessment.Unsettled():
+	case r.options.Unconfirmed == nil:
+		return &RowError{row.Counter, receipt.Undecidable, blocks.Unconfirmed}
+	default:
+		r.options.Unconfirmed(blocks.Unconfirmed)
 	}
-	figures := r.newInterpreter()
-	var stale []Stale
-	for len(places) > 0 {
-		first, n, err := whole.sameParameters(ctx, places, figures)
-		if err != nil {
-			return nil, err
-		}
-		if first.Assessment.Unsettled() {
-			if r.options.Unconfirmed == nil {
-				return nil, &RowError{first.Counter, receipt.Undecidable, blocks.Unconfirmed}
-			}
-			r.options.Unconfirmed(blocks.Unconfirmed)
-		}
-		assessments, err := whole.reassess(ctx, first, places[:n], figures)
-		if err != nil {
-			return nil, err
-		}
-		for _, p := range places[:n] {
-			a, ok := assessments[p.Counter]
-			if !ok {
-				continue
-			}
-			headline := a.Headline
-			switch {
-			case slices.Contains(a.Caveats, receipt.CaveatTooUncertain):
-				headline = receipt.CaveatTooUncertain.Text()
-			case slices.Contains(a.Caveats, receipt.CaveatToleranceUnknown):
-				headline = receipt.CaveatToleranceUnknown.Text()
-			}
-			at := slices.IndexFunc(stale, func(s Stale) bool { return s.Headline == headline })
-			if at < 0 {
-				at, stale = len(stale), append(stale, Stale{Meter: p.Meter, Outcome: a.Outcome, Headline: headline})
-			}
-			stale[at].Counters = stale[at].Counters.With(Span{p.Counter, p.Counter})
-		}
-		places = places[n:]
-	}
-	return stale, nil
+	return nil
 }
 
 // sameParameters returns the row for the first element of places, and the number of elements that were computed with
@@ -110,61 +89,74 @@ func (r *Reader) one(ctx context.Context, counter uint64, figures *interpreter) 
 	return row, err
 }
 
-// reassess returns the assessments, by counter, of a file's rows that have a value and were computed with the same
-// parameters as the given row. It omits those that are still usable.
-func (r *Reader) reassess(ctx context.Context, like *Row, places []Place,
-	figures *interpreter) (found map[uint64]receipt.Assessment, err error) {
+// mayBeOutdated returns those rows of a file that must be read again. All were computed with the same parameters as
+// the row like.
+func mayBeOutdated(like *Row, places []Place) (outdated []Place, err error) {
 	m := like.Measurement
-	lives := cmp.Or(like.Lives, new(receipt.Lives))
-	reveals, err := objections.Of(lives.Reveals)
+	_, hasPeriods := receipt.PeriodOf(like.Fields, m.Result, like.CapturedAtUnixNano) // the file lacks them
+	allInvalid := (&approval.Schema{Values: like.Fields}).WhyPeriodUnreadable() != ""
+	if like.StandingUnknown || hasPeriods || allInvalid {
+		return places, nil
+	}
+	reveals, err := objections.Of(like.Lives.Reveals)
 	if err != nil {
 		return nil, err
 	}
-	set, err := receipt.NewObjectionSet(m.Sample.MeterID, m.Claim.Algorithm, lives)
+	set, err := receipt.NewObjectionSet(m.Sample.MeterID, m.Claim.Algorithm, like.Lives)
 	if err != nil {
 		return nil, err
 	}
-	found = map[uint64]receipt.Assessment{}
-	note := func(counter uint64, a receipt.Assessment) {
-		if a.Use == receipt.NoValue {
-			found[counter] = a
-		}
-	}
-	_, periods := receipt.PeriodOf(like.Fields, m.Result, like.CapturedAtUnixNano)
 	namesTable := like.Considered.Table != nil || like.Considered.AbsentTable() != ""
 	comparesUncertainty := namesTable && slices.ContainsFunc(like.Fields, approval.Field.MentionsUncertainty)
-	allInvalid := (&approval.Schema{Values: like.Fields}).WhyPeriodUnreadable() != ""
-	var again Counters // the file lacks their periods, their raw digests or their tables
 	for _, p := range places {
 		captured, err := time.Parse(time.RFC3339Nano, p.CapturedAt)
-		switch {
-		case err != nil:
-			return nil, fmt.Errorf("counter %d in the file: %w", p.Counter, err)
-		case allInvalid, p.invalid, p.lacksUncertainty && comparesUncertainty,
-			periods, p.uncertain, p.unconsidered && namesTable, reveals.Tested(m.Sample.MeterID, p.Counter):
-			again = again.With(Span{p.Counter, p.Counter})
-		default:
-			note(p.Counter, receipt.Assess(receipt.Facts{Verdict: receipt.Verified,
-				Objections: set.To(receipt.Case{Index: p.Record, Captured: captured.UnixNano(), Counter: p.Counter})}))
-		}
-	}
-	for _, span := range again {
-		missing := Counters{span}
-		r.span(ctx, span, span.Last, figures, func(row *Row, failed error) bool {
-			if err = failed; err == nil {
-				note(row.Counter, row.Assessment)
-				missing = missing.Without(Counters{{row.Counter, row.Counter}})
-			}
-			return err == nil
-		})
-		if err == nil && len(missing) > 0 {
-			err = notListed(missing[0].First)
-		}
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("counter %d in the file: %w", p.Counter, err)
+		}
+		switch {
+		case !p.isPlain(), p.invalid, p.uncertain,
+			p.lacksUncertainty && comparesUncertainty,
+			p.unconsidered && namesTable,
+			reveals.Tested(m.Sample.MeterID, p.Counter),
+			len(set.To(receipt.Case{Index: p.Record, Captured: captured.UnixNano(), Counter: p.Counter})) > 0:
+			outdated = append(outdated, p)
 		}
 	}
-	return found, nil
+	return outdated, nil
+}
+
+// reread yields today's row for each of places, which are in the order of their counters. It returns false if
+// iteration must stop.
+func (r *Reader) reread(ctx context.Context, places []Place, figures *interpreter, yield func(*Row, error) bool) bool {
+	var wanted Counters
+	for _, p := range places {
+		wanted = wanted.With(Span{p.Counter, p.Counter})
+	}
+	replace := func(row *Row, err error) bool {
+		if err != nil {
+			yield(nil, err)
+			return false
+		}
+		for len(places) > 0 && places[0].Counter == row.Counter { // a user may have copied a line
+			replacement := *row
+			replacement.Replaces = &places[0]
+			places = places[1:]
+			if !yield(&replacement, nil) {
+				return false
+			}
+		}
+		return true
+	}
+	for _, span := range wanted {
+		if !r.span(ctx, span, span.Last, figures, replace) {
+			return false
+		}
+		if len(places) > 0 && places[0].Counter <= span.Last {
+			yield(nil, notListed(places[0].Counter))
+			return false
+		}
+	}
+	return true
 }
 
 func notListed(counter uint64) error {

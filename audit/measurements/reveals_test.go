@@ -139,9 +139,15 @@ func TestS11_AReplicaCannotHideAReveal(t *testing.T) {
 				}
 			}
 			inFile := measurements.Place{Meter: "m-1", Counter: 3, Record: before.Record, CapturedAt: before.CapturedAt}
-			stale, err := h.reader().Recheck(t.Context(), []measurements.Place{inFile})
-			if err != nil || len(stale) != 1 || stale[0].Outcome != receipt.OutcomeCanary {
-				t.Errorf("a file's row is rechecked as %v (%v), want a canary", stale, err)
+			var outcomes []receipt.Outcome
+			for row, err := range h.reader().Recheck(t.Context(), []measurements.Place{inFile}) {
+				if err != nil {
+					t.Fatal(err)
+				}
+				outcomes = append(outcomes, row.Assessment.Outcome)
+			}
+			if len(outcomes) != 1 || outcomes[0] != receipt.OutcomeCanary {
+				t.Errorf("a file's row is rechecked as %v, want a canary", outcomes)
 			}
 		})
 	}

@@ -168,15 +168,18 @@ func (r *Row) cells() map[string]string {
 func (r *Row) consideredCell() string {
 	a, c := &r.Assessment, &r.Considered
 	outcome := strings.ToUpper(string(a.Outcome))
+	if a.Outcome == receipt.OutcomeUnchallenged && slices.Contains(a.Caveats, receipt.CaveatStatusFlags) {
+		outcome = "ERROR FLAGS"
+	}
 	switch {
 	case slices.Contains(a.Caveats, receipt.CaveatTooUncertain):
 		return "TOO UNCERTAIN"
 	case slices.Contains(a.Caveats, receipt.CaveatToleranceUnknown):
 		return "NO TOLERANCE"
-	case a.Use == receipt.NoValue && (a.Show == receipt.NoValue || c.Considered == ""):
+	case a.Use == receipt.NoValue && (a.Show == receipt.NoValue || c.NotToBeUsed == ""):
 		return outcome
 	case a.Use == receipt.NoValue:
-		return outcome + " (" + quantity(c.Considered, c.Unit) + ")"
+		return outcome + " (" + quantity(c.NotToBeUsed, c.Unit) + ")"
 	case c.Considered == "":
 		return "none"
 	}
@@ -187,7 +190,7 @@ func (r *Row) consideredCell() string {
 func (r *Row) notes() (notes []string) {
 	a := &r.Assessment
 	for _, outcome := range append([]receipt.Outcome{a.Outcome}, a.Also...) {
-		if outcome != receipt.OutcomeUnchallenged {
+		if outcome != receipt.OutcomeUnchallenged || slices.Contains(a.Caveats, receipt.CaveatStatusFlags) {
 			notes = append(notes, a.Line(outcome, time.UTC))
 		}
 	}

@@ -42,6 +42,8 @@ type Totals struct {
 	// The sums include them, and must then not be used.
 	SentTwice Counters `json:"sentTwice,omitempty"`
 
+	deductsNothing bool // the rows are those of a bill
+
 	first, last *Row
 	counters    Counters
 	recordings  []billing.Recording // of all rows, if there are sums
@@ -102,7 +104,11 @@ func (t *Totals) Add(r *Row) error {
 	if r.Late {
 		t.Late++
 	}
-	t.Outcomes.Add(r.Assessment.Outcome)
+	if len(t.Sums) > 0 || t.deductsNothing {
+		t.Outcomes.Add(new(r.AssessMeasured()))
+	} else {
+		t.Outcomes.Add(&r.Assessment)
+	}
 	if r.summed() {
 		t.Assessment = moreSerious(t.Assessment, r)
 	}
@@ -185,7 +191,7 @@ func (t *Totals) String() string {
 	if a := t.Assessment; a != nil && len(t.Sums) > 0 {
 		fmt.Fprintln(&b, a.HeadlineIn(cmp.Or(t.Zone, time.UTC)))
 		if a.Use == receipt.NoValue {
-			b.WriteString("DO NOT USE these sums: they include contested or corrected values\n")
+			fmt.Fprintf(&b, "DO NOT USE these sums: they include %s\n", billing.UnusableValues(a))
 		}
 	}
 	if len(t.SentTwice) > 0 {

@@ -28,6 +28,9 @@ type meter struct {
 	lateAfter   uint64
 	counters    counters
 	first, last uint64 // indexes of the period's first and last record; last is 0 if there is none
+
+	parameters digest.Digest // of the measurement that was tallied last
+	table      string        // the national table that they name
 }
 
 type refusal struct {
@@ -185,6 +188,9 @@ func (c *collector) measurements(b *audit.Block) error {
 		r, err := record.Parse(leaf)
 		if err != nil {
 			return err
+		}
+		if r.GetStatement().GetPayloadType() == record.TypeNationalTable {
+			clear(c.tables)
 		}
 		if r.GetStatement() != nil {
 			if err := c.known.Add(receipt.Stated{Index: ref.FirstIndex + uint64(i),

@@ -9,9 +9,13 @@ import (
 
 	"github.com/lacre-metrology/lacre/audit"
 	"github.com/lacre-metrology/lacre/audit/measurements"
+	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/record"
+	"github.com/lacre-metrology/lacre/core/state"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/objections"
 )
 
@@ -77,7 +81,63 @@ func (c *collector) tally(m *receipt.Measurement, index uint64) error {
 	schema := c.known.Schema(m.Approval)
 	kind := objections.KindOf(m)
 	kind.Code = schema.Judge(m.Result).Code
+	contents, err := c.termsOf(m, schema)
+	if err != nil {
+		return fmt.Errorf("record %d: %w", index, err)
+	}
+	kind.Valueless = !receipt.HasValue(m, contents)
 	return c.meters[id].tally.Add(&c.known, id, kind, receipt.CaseOf(m, index, c.known.Values(m.Approval)))
+}
+
+// termsOf returns the parameters, the approved schema and the national table that decide whether m has a value.
+func (c *collector) termsOf(m *receipt.Measurement, schema *approval.Schema) (*receipt.Contents, error) {
+	one := c.meters[m.Sample.MeterID]
+	captured := m.Sample.CapturedAtUnixNano
+	if one.parameters != m.Claim.Registration {
+		registered, err := state.GetMeter(c.view, m.Sample.MeterID)
+		if err != nil {
+			return nil, err
+		}
+		parameters, err := state.ParametersAt(registered, captured)
+		if err != nil {
+			return nil, err
+		}
+		one.parameters = m.Claim.Registration
+		one.table = parameters.NationalTable
+	}
+	contents := &receipt.Contents{Parameters: &claim.Parameters{NationalTable: one.table},
+		Approval: &approval.Approval{Schema: *schema}}
+	if one.table == "" {
+		return contents, nil
+	}
+	versions, err := c.tableVersions(one.table)
+	for _, table := range versions {
+		if table.GetValidFromUnixNano() <= captured {
+			contents.Table = table
+		}
+	}
+	return contents, err
+}
+
+// tableVersions returns the versions of a national table that are in c.view, oldest first.
+func (c *collector) tableVersions(id string) ([]*recordv1.NationalTable, error) {
+	if versions, ok := c.tables[id]; ok {
+		return versions, nil
+	}
+	published, err := state.GetTable(c.view, id)
+	if err != nil {
+		return nil, err
+	}
+	var versions []*recordv1.NationalTable
+	for _, v := range published.GetVersions() {
+		table := new(recordv1.NationalTable)
+		if err := record.Decode(v.GetPayload(), record.MaxBytes, table); err != nil {
+			return nil, fmt.Errorf("national table %s: %w", id, err)
+		}
+		versions = append(versions, table)
+	}
+	c.tables[id] = versions
+	return versions, nil
 }
 
 // count fills in a meter's counts, and returns its refusals.
@@ -85,9 +145,12 @@ func (m *Meter) count(runs []objections.Run) map[refusal]uint64 {
 	codes := map[refusal]uint64{}
 	for _, run := range runs {
 		a := &run.Parts[0].Assessment
-		if run.Mixed() { // the replay ended early, and its blocks cannot be read again
+		switch {
+		case run.Mixed(): // the replay ended early, and its blocks cannot be read again
 			m.Outcomes[receipt.OutcomeUnknown] += run.Count
-		} else {
+		case run.Valueless && a.Outcome == receipt.OutcomeUnchallenged:
+			m.Outcomes[measurements.NoValueToUse] += run.Count
+		default:
 			m.Outcomes[a.Outcome] += run.Count
 		}
 		switch {
@@ -116,9 +179,9 @@ func (r *Report) outcomes() Answer {
 		receipt.OutcomeLate, receipt.OutcomeRefused} {
 		total, counts = total+r.Outcomes[o], append(counts, notation.Grouped(r.Outcomes[o])+" "+string(o))
 	}
-	for _, o := range []receipt.Outcome{receipt.OutcomeCanary, receipt.OutcomeUnknown} {
+	for _, o := range []receipt.Outcome{measurements.NoValueToUse, receipt.OutcomeCanary, receipt.OutcomeUnknown} {
 		if n := r.Outcomes[o]; n > 0 {
-			total, counts = total+n, append(counts, notation.Grouped(n)+" "+string(o))
+			total, counts = total+n, append(counts, notation.Grouped(n)+" "+measurements.Words(o))
 		}
 	}
 	a.Answer = count(total, "measurement") + ": " + strings.Join(counts, ", ")

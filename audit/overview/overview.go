@@ -31,6 +31,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/objections"
 )
 
@@ -101,6 +102,8 @@ type collector struct {
 	known    objections.Index // statements of the whole ledger
 	failed   error
 
+	tables map[string][]*recordv1.NationalTable // a cache of tableVersions
+
 	statements map[string]uint64 // number of statements in the period, by payload type
 	objections []Objection       // objections in the period
 
@@ -113,6 +116,7 @@ type collector struct {
 func newCollector(ctx context.Context, source audit.Source, o *Options) *collector {
 	from, until := o.FromUnixNano, o.UntilUnixNano
 	return &collector{
+		tables:  map[string][]*recordv1.NationalTable{},
 		known:   objections.Index{Equivocations: new(objections.Equivocations)},
 		Options: o, meters: make(map[string]*meter), statements: make(map[string]uint64), pauses: silence.NewPauses(o.Silent,
 			from),

@@ -11,9 +11,9 @@ import (
 )
 
 // Assessment returns the assessment of the file's value: whether it may be used
-// and, if not, why.
+// and, if not, why. It also brings the considered values in v.Summary into line with that assessment.
 func (v *Verified) Assessment() receipt.Assessment {
-	a := receipt.Assess(receipt.FactsOf(&v.Report, v.Summary))
+	a := v.Summary.Assess(&v.Report)
 	if !a.BeyondEpoch() { // no companion file would help
 		a.Missing = v.missing(&a)
 	}
@@ -26,13 +26,11 @@ func (v *Verified) Lead(zone *time.Location) string {
 	var b strings.Builder
 	b.WriteString(strings.TrimSuffix(a.HeadlineIn(zone), ".") + ".")
 	switch f := v.Summary.Figure(a.Use); {
+	case f == nil && a.Outcome == receipt.OutcomeUnknown:
+		b.WriteString(" There is no value to use.")
 	case f == nil:
-	case a.Use == receipt.RecalculatedValue && a.Applies(receipt.OutcomeUnknown):
-		fmt.Fprintf(&b, " Recalculated value, which is not endorsed and may have been contested since: %s.", f)
 	case a.Use == receipt.RecalculatedValue:
 		fmt.Fprintf(&b, " Value to use, recalculated here and not endorsed: %s.", f)
-	case a.Outcome == receipt.OutcomeUnknown:
-		fmt.Fprintf(&b, " Certified value, which may have been corrected or contested since: %s.", f)
 	default:
 		fmt.Fprintf(&b, " Value to use: %s.", f)
 	}
@@ -57,6 +55,7 @@ func (v *Verified) Lead(zone *time.Location) string {
 // that names any. It needs a bundle that includes the raw vector, and uses the built-in module if the bundle does not
 // include the module.
 func (v *Verified) Recalculate(runner receipt.Runner, lives *receipt.Lives) {
+	defer v.Summary.Assess(&v.Report)
 	v.Summary.Recalculated = nil
 	if v.Contents == nil {
 		return

@@ -215,6 +215,7 @@ func verify(file File, o Options) (*Verified, error) {
 	if contents == nil || contents.Approval == nil {
 		err = v.name(o)
 	}
+	v.Summary.Assess(&v.Report)
 	return v, err
 }
 
@@ -268,6 +269,7 @@ func (v *Verified) named() bool { return v.Contents != nil && v.Contents.Approva
 func (v *Verified) Learn(standing *receipt.Standing) {
 	v.Summary.Standing = standing
 	v.known()
+	v.Summary.Assess(&v.Report)
 }
 
 // Update assesses the record again with verified histories from today's ledger, which should include their tables
@@ -315,6 +317,7 @@ func (v *Verified) LearnEquivocations(equivocations *receipt.Equivocations) erro
 			standing.Against = append(standing.Against, o.Text)
 		}
 	}
+	v.Summary.Assess(&v.Report)
 	return nil
 }
 

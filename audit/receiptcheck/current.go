@@ -82,6 +82,7 @@ func (v *Verified) Confirm(trusted *trust.Bundle, current Current, unavailable e
 		v.setStep(receipt.ReplacedSigners())
 	}
 	v.Steps = append(v.Steps, step)
+	v.Summary.Assess(&v.Report)
 	return err
 }
 

@@ -10,8 +10,6 @@ import (
 	"github.com/lacre-metrology/lacre/audit/receiptcheck"
 	"github.com/lacre-metrology/lacre/audit/receiptfile"
 	"github.com/lacre-metrology/lacre/audit/runner"
-	"github.com/lacre-metrology/lacre/core/approval"
-	"github.com/lacre-metrology/lacre/core/forensic"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/trust"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -87,7 +85,7 @@ func TestPageOneInEverySituation(t *testing.T) {
 		{"corrected.receipt", false, "has no corrected value|lacks the meter's raw data|2 m instead of 2.5 m",
 			"não traz valor corrigido|2 m em vez de 2,5 m", "recalculated|→"},
 		{"everything.bundle", true, "was suspended|2026-12-27 00:00 UTC (that is, 2026-12-26 21:00 UTC-03:00)|" +
-			"Also: Corrected|In all, 3 statements|For information only: considered value 79 km/h",
+			"Also: Corrected|In all, 3 statements|For information only, not to be used: considered value 79 km/h",
 			"O radar corrected foi suspenso|Ao todo, 3 declarações", "not run"},
 		{"doubted.bundle", true, "from 2026-12-20 00:00 UTC-03:00 until 2026-12-28 00:00 UTC-03:00.",
 			"de 20/12/2026 00:00 UTC-03:00 até 28/12/2026 00:00 UTC-03:00.|“obras na pista”", "03:00:00"},
@@ -138,17 +136,11 @@ func TestTheInstrumentsArithmeticIsInPortuguese(t *testing.T) {
 
 func TestTheArithmeticFollowsTheTable(t *testing.T) {
 	v, e := situation(t, "plain.bundle", false)
-	table, c := v.Contents.Table, &v.Summary.Considered
+	table := v.Contents.Table
 	check := func(measured int64, want ...string) {
 		t.Helper()
-		result, err := forensic.Consider(table, measured)
-		if err != nil {
-			t.Fatal(err)
-		}
-		c.Measured, c.Considered = approval.Decimal(measured, -3), approval.Decimal(result.Value, -3)
-		if c.PermissibleError = approval.ShortDecimal(result.ErrorMillionths, -9); c.Displayed != "" {
-			c.Displayed = approval.Decimal(forensic.Displayed(table, measured), -3)
-		}
+		v.Receipt.Result.Values[0] = measured
+		v.Summary.Considered = receipt.Describe(v.Receipt, v.Contents).Considered
 		first, _ := textOf(t, v, e, "en")
 		for _, text := range want {
 			if !strings.Contains(first, text) {

@@ -194,10 +194,22 @@ func (e *Examination) command() string {
 	return strings.Join(words, " ")
 }
 
+// noValueColour is the CSS class of an unchallenged measurement that has no value to use.
+const noValueColour = "unusable"
+
+// Colour returns the CSS class of the verdict.
+func (v *view) Colour() string {
+	if v.Assessment.Outcome == receipt.OutcomeUnchallenged && v.Assessment.Use == receipt.NoValue {
+		return noValueColour
+	}
+	return string(v.Assessment.Outcome)
+}
+
 // Line returns the headline of an outcome. In English, it is the same as on the command line.
 func (v *view) Line(o receipt.Outcome) string {
 	line := strings.TrimSuffix(v.Assessment.Line(o, v.zone), ".")
-	if own := v.word("line."+string(o), ""); own != "" && line != receipt.HeadlineBeyondEpoch {
+	hasOwnLine := line != receipt.HeadlineBeyondEpoch && v.Colour() != noValueColour
+	if own := v.word("line."+string(o), ""); own != "" && hasOwnLine {
 		asOf, _ := time.Parse(time.RFC3339Nano, v.Assessment.AsOf) // only an outcome that has this time shows it
 		line = v.fill(own, v.format(asOf.In(v.zone), "day"))
 	} else if v.column != 0 {

@@ -1,6 +1,7 @@
 package receipt
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -23,7 +24,7 @@ const (
 	OutcomeContested    Outcome = "contested"    // a statement objects to the value
 	OutcomeCorrected    Outcome = "corrected"    // the value was computed with parameters that were later corrected
 	OutcomeUnknown      Outcome = "unknown"      // statements or a table may be missing, or see CaveatSignersReplaced
-	OutcomeUnchallenged Outcome = "unchallenged" // genuine, and no statement objects to the value
+	OutcomeUnchallenged Outcome = "unchallenged" // genuine, and no statement objects; see Assessment.Use
 )
 
 // ValueKind selects one of a measurement's values.
@@ -43,7 +44,7 @@ type Caveat string
 const (
 	CaveatDevelopment           Caveat = "developmentNetwork"
 	CaveatClock                 Caveat = "clockNotSynchronised"
-	CaveatStatusFlags           Caveat = "statusFlags"
+	CaveatStatusFlags           Caveat = "statusFlags" // the sample has no value to use
 	CaveatImporterOnly          Caveat = "importerOnly"
 	CaveatCountsOnly            Caveat = "countsOnly"
 	CaveatRegistrationCorrected Caveat = "registrationCorrected"
@@ -60,7 +61,7 @@ var caveatTexts = map[Caveat]string{
 	CaveatDevelopment:           "This record is from a development network and has no legal effect.",
 	CaveatEquivocationsUnproven: "Whether the meter's key signed a counter twice rests on one replica's word.",
 	CaveatClock:                 "The meter's clock was not synchronised.",
-	CaveatStatusFlags:           "The meter reported error flags.",
+	CaveatStatusFlags:           "The meter reported error flags, so there is no value to use.",
 	CaveatImporterOnly:          "Only the importer has checked the charging station's signature.",
 	CaveatRegistrationCorrected: "A later correction of the meter's registered data changes no value.",
 	CaveatLedgerUnconfirmed:     "It could not be confirmed that today's ledger contains this record.",
@@ -131,7 +132,7 @@ type Assessment struct {
 	tolerance tolerance // of the value that would otherwise be used
 }
 
-// Assess decides the outcome of a measurement.
+// Assess decides the outcome of a measurement. A caller that has a Summary uses Summary.Assess.
 func Assess(f Facts) Assessment {
 	a := Assessment{Outcome: OutcomeUncheckable, Use: NoValue, Show: NoValue, Problem: f.Problem}
 	if f.BeyondEpoch {
@@ -171,7 +172,7 @@ func assessGenuine(f Facts) Assessment {
 	slices.Reverse(correcting) // the newest correction takes precedence
 	a.Objections = slices.Concat(contesting, revealing, correcting)
 
-	a.selectValue(f, len(contesting) > 0, len(revealing) > 0, len(correcting) > 0)
+	a.selectShown(f, len(contesting) > 0, len(revealing) > 0, len(correcting) > 0)
 
 	var outcomes []Outcome
 	for _, rule := range []struct {
@@ -193,11 +194,12 @@ func assessGenuine(f Facts) Assessment {
 	if len(outcomes) > 0 {
 		a.Outcome, a.Also = outcomes[0], outcomes[1:]
 	}
+	a.Use = a.usable()
 	return a
 }
 
-// selectValue sets Show and Use. A value that may lack its tolerance is never the value to use.
-func (a *Assessment) selectValue(f Facts, contested, canary, corrected bool) {
+// selectShown sets Show, and examines the tolerance of that value unless an objection already rules the value out.
+func (a *Assessment) selectShown(f Facts, contested, canary, corrected bool) {
 	deduction := f.certified
 	switch {
 	case f.Refusal != "", canary, corrected && !f.Recalculated:
@@ -214,9 +216,64 @@ func (a *Assessment) selectValue(f Facts, contested, canary, corrected bool) {
 		if deduction == toleranceExceeded {
 			a.Caveats = append(a.Caveats, CaveatTooUncertain)
 		}
-	default:
-		a.Use = a.Show
 	}
+}
+
+// usable returns the value to use. It is the only place that decides this (rule S12).
+func (a *Assessment) usable() ValueKind {
+	switch {
+	case a.Applies(OutcomeUnknown), a.obstacle() != "":
+		return NoValue
+	case a.Outcome == OutcomeUnchallenged, a.Outcome == OutcomeCorrected:
+		return a.Show
+	}
+	return NoValue
+}
+
+// obstacle returns a headline if a caveat rules the value out, whatever the statements are. Otherwise it returns "".
+func (a *Assessment) obstacle() string {
+	switch {
+	case slices.Contains(a.Caveats, CaveatStatusFlags):
+		return "No value to use: the meter reported error flags"
+	case slices.Contains(a.Caveats, CaveatTooUncertain):
+		return "No value to use: the measurement is too uncertain"
+	case slices.Contains(a.Caveats, CaveatToleranceUnknown):
+		return "No value to use: the tolerance could not be deducted"
+	}
+	return ""
+}
+
+// WhyNoValue returns the reason why Use is NoValue, as one English line. It returns "" if there is a value to use.
+func (a *Assessment) WhyNoValue() string {
+	switch {
+	case a.Use != NoValue:
+		return ""
+	case a.Outcome != OutcomeCorrected, a.Show == NoValue:
+		return a.Headline
+	case a.Applies(OutcomeUnknown):
+		return a.Line(OutcomeUnknown, time.UTC)
+	}
+	return a.obstacle()
+}
+
+// Assess decides the outcome of the measurement, given the report on its record. It releases the considered value
+// that may be used, and withholds any other. Call it again after a change to the summary or the report.
+func (s *Summary) Assess(report *Report) Assessment {
+	a := Assess(FactsOf(report, s))
+	if s == nil {
+		return a
+	}
+	whyNot := func(kind ValueKind) string {
+		if a.Use == kind {
+			return ""
+		}
+		return cmp.Or(a.WhyNoValue(), a.Headline+"; use the "+string(a.Use)+" value")
+	}
+	s.Considered.restrict(whyNot(CertifiedValue))
+	if s.Recalculated != nil {
+		s.Recalculated.Considered.restrict(whyNot(RecalculatedValue))
+	}
+	return a
 }
 
 // TableUnproven reports whether Assess withheld a value because the national table in force is not proven.
@@ -279,6 +336,9 @@ func (a *Assessment) Line(o Outcome, zone *time.Location) string {
 		}
 		return "Genuine. Later objections could not be checked"
 	case OutcomeUnchallenged:
+		if headline := a.obstacle(); headline != "" {
+			return headline
+		}
 	}
 	day := a.AsOf
 	if at, err := time.Parse(time.RFC3339Nano, a.AsOf); err == nil {

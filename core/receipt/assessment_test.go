@@ -18,6 +18,7 @@ func TestAssess(t *testing.T) {
 	}
 	corrected := objections(receipt.ParametersCorrected)
 	both := objections(receipt.ParametersCorrected, receipt.MeterSealBroken)
+	flagged := []receipt.Caveat{receipt.CaveatStatusFlags}
 	const none, certified, recalculated = receipt.NoValue, receipt.CertifiedValue, receipt.RecalculatedValue
 	for _, c := range []struct {
 		facts     receipt.Facts
@@ -28,7 +29,13 @@ func TestAssess(t *testing.T) {
 		{receipt.Facts{AsOf: asOf}, "Genuine, and unchallenged as of 3 March 2027", certified, certified, nil},
 		{receipt.Facts{AsOf: asOf, Objections: objections(receipt.RegistrationCorrected)},
 			"Genuine, and unchallenged as of 3 March 2027", certified, certified, nil},
-		{receipt.Facts{}, "Genuine. Later objections could not be checked", certified, certified, nil},
+		{receipt.Facts{}, "Genuine. Later objections could not be checked", none, certified, nil},
+		{receipt.Facts{Objections: corrected, Recalculated: true}, "Corrected: the meter's parameters were wrong", none,
+			recalculated, []receipt.Outcome{receipt.OutcomeUnknown}},
+		{receipt.Facts{AsOf: asOf, Caveats: flagged}, "No value to use: the meter reported error flags", none, certified,
+			nil},
+		{receipt.Facts{AsOf: asOf, Caveats: flagged, Objections: corrected, Recalculated: true},
+			"Corrected: the meter's parameters were wrong", none, recalculated, nil},
 		{receipt.Facts{AsOf: asOf, Objections: corrected}, "Corrected: do not use the certified value", none, none, nil},
 		{receipt.Facts{AsOf: asOf, Objections: corrected, Recalculated: true},
 			"Corrected: the meter's parameters were wrong", recalculated, recalculated, nil},
@@ -44,6 +51,9 @@ func TestAssess(t *testing.T) {
 		a := receipt.Assess(c.facts)
 		if a.Headline != c.headline || a.Use != c.use || a.Show != c.show || !slices.Equal(a.Also, c.also) {
 			t.Errorf("%+v: got %q, use %s, show %s, also %v", c.facts, a.Headline, a.Use, a.Show, a.Also)
+		}
+		if (a.WhyNoValue() == "") != (a.Use != none) {
+			t.Errorf("%+v: the use is %s, because %q", c.facts, a.Use, a.WhyNoValue())
 		}
 		for verdict, want := range map[receipt.Verdict]receipt.Outcome{
 			receipt.Refuted: receipt.OutcomeForged, receipt.Undecidable: receipt.OutcomeUncheckable,

@@ -29,7 +29,7 @@ func ExampleVerify() {
 	summary := receipt.Describe(r, nil)
 	fmt.Println(report.Verdict)
 	// A receipt alone cannot show what was stated about the meter later.
-	fmt.Println(receipt.Assess(receipt.FactsOf(&report, &summary)).Outcome)
+	fmt.Println(summary.Assess(&report).Outcome)
 	// Output:
 	// verified
 	// unknown

@@ -12,11 +12,11 @@ type Figure struct {
 	Name        string // name of the measured value; empty if no approval names it
 	Measured    string
 	Uncertainty string // expanded uncertainty (k = 2); empty if the result has none
-	Considered  string // considered value; empty if no table applies
+	Considered  string // the national table's result; empty if there is none
 }
 
 // Figure returns the certified or the recalculated result. It returns nil if kind is NoValue or if there is no such
-// result.
+// result. The figure may be used only if kind is the assessment's Use; the caller must label any other.
 func (s *Summary) Figure(kind ValueKind) *Figure {
 	switch {
 	case s == nil:
@@ -29,7 +29,7 @@ func (s *Summary) Figure(kind ValueKind) *Figure {
 }
 
 func figureOf(values []Value, c *Considered) *Figure {
-	if considered := c.Considered; considered != "" {
+	if considered := cmp.Or(c.Considered, c.NotToBeUsed); considered != "" {
 		if strings.Contains(considered, ".") { // a table that rounds to whole units gives 57, not 57.000
 			considered = strings.TrimSuffix(strings.TrimRight(considered, "0"), ".")
 		}

@@ -69,10 +69,13 @@ type Considered struct {
 	Uncertainty      string `json:"expandedUncertainty,omitempty"`
 	PermissibleError string `json:"permissibleError,omitempty"` // maximum permissible error, not rounded
 	// the error is stated but not deducted, as on a bill
-	ErrorOnlyStated bool   `json:"errorOnlyStated,omitempty"`
-	Considered      string `json:"considered,omitempty"`
-	Table           *Table `json:"table,omitempty"`
-	Why             string `json:"none,omitempty"` // why there is no considered value
+	ErrorOnlyStated bool `json:"errorOnlyStated,omitempty"`
+	// Considered is set only if the assessment selects this result as the value to use.
+	Considered string `json:"considered,omitempty"`
+	Table      *Table `json:"table,omitempty"`
+	Why        string `json:"none,omitempty"` // why Considered is empty
+	// NotToBeUsed is the number that the table gives, if the assessment withholds it. It is for auditors.
+	NotToBeUsed string `json:"notToBeUsed,omitempty"`
 	// Displayed is the measured value after the rounding that the table applies before the error. It is empty if the
 	// table does no such rounding.
 	Displayed string `json:"displayed,omitempty"`
@@ -80,18 +83,56 @@ type Considered struct {
 	// if the schema has such values.
 	Spread string `json:"spread,omitempty"`
 
-	value     *Value // the considered value as a number
+	value     *Value // the number that the table gives, whether or not it may be used
+	tableWhy  string // why value is nil
 	tolerance tolerance
 	rules     *recordv1.NationalTable
 	absent    string // see AbsentTable
 }
 
-// Value returns the considered value as a number, or false if there is none.
+// Value returns the considered value as a number, or false if there is none or it must not be used.
 func (out *Considered) Value() (Value, bool) {
-	if out.value == nil {
+	if out.value == nil || out.Considered == "" {
 		return Value{}, false
 	}
 	return *out.value, true
+}
+
+// Withheld returns NotToBeUsed as a number, or false if that field is empty.
+func (out *Considered) Withheld() (Value, bool) {
+	if out.value == nil || out.NotToBeUsed == "" {
+		return Value{}, false
+	}
+	return *out.value, true
+}
+
+// IgnoringAssessment returns a copy that has the table's result in Considered and Why, even if it must not be used. It
+// is for a report that explains the arithmetic, and labels the result itself.
+func (out *Considered) IgnoringAssessment() Considered {
+	c := *out
+	c.restrict("")
+	return c
+}
+
+const (
+	whyNoTable    = "no national table applies to the meter"
+	whyUnassessed = "the measurement has not been assessed"
+)
+
+// restrict sets Considered, NotToBeUsed and Why. whyNot is the reason not to use the result, or "" if it may be used.
+func (out *Considered) restrict(whyNot string) {
+	out.Considered = ""
+	out.NotToBeUsed = ""
+	out.Why = out.tableWhy
+	switch {
+	case out.value != nil && whyNot == "":
+		out.Considered = out.value.Text
+	case out.value != nil:
+		out.NotToBeUsed = out.value.Text
+		out.Why = whyNot
+	case out.tableWhy == whyNoTable && whyNot != "": // that reason alone would invite the use of the measured value
+		out.Why = whyNot
+	}
 }
 
 // Rules returns the version of the national table that was applied, or nil.
@@ -113,7 +154,7 @@ type Table struct {
 }
 
 // considered applies the national table to a measurement. A bare receipt, a refusal, an invalid result and a late
-// measurement have no considered value.
+// measurement have no considered value. The result is withheld until Summary.Assess releases it.
 func considered(r *Measurement, c *Contents) (out Considered) {
 	if t := c.Table; t != nil {
 		out.rules = t
@@ -130,24 +171,24 @@ func considered(r *Measurement, c *Contents) (out Considered) {
 	invalid := schemaOf(c.Approval).WhyInvalid(r.Result)
 	switch {
 	case invalid != "":
-		out.Why = "the algorithm's result is invalid: " + invalid
+		out.tableWhy = "the algorithm's result is invalid: " + invalid
 	case r.Result.Code != abi.CodeValid:
-		out.Why = "the algorithm refused to measure: " + schemaOf(c.Approval).CodeName(r.Result.Code)
+		out.tableWhy = "the algorithm refused to measure: " + schemaOf(c.Approval).CodeName(r.Result.Code)
 	case r.Message.GetDisposition() != recordv1.Disposition_DISPOSITION_ON_TIME:
-		out.Why = "recorded beyond the lateness bound, no legal result"
+		out.tableWhy = "recorded beyond the lateness bound, no legal result"
 	case c.Parameters == nil || c.Approval == nil:
-		out.Why = "the registration and approval, which name the table and values, are not verified here"
+		out.tableWhy = "the registration and approval, which name the table and values, are not verified here"
 		out.tolerance = toleranceUnproven
 	case c.Parameters.NationalTable == "":
-		out.Why = "no national table applies to the meter"
+		out.tableWhy = whyNoTable
 	case c.Table == nil:
 		id := c.Parameters.NationalTable
 		if _, proven := c.Lives.table(id); proven {
-			out.Why = "no version of national table " + id + " was in force at the capture"
+			out.tableWhy = "no version of national table " + id + " was in force at the capture"
 			out.absent = id
 			out.tolerance = toleranceUnfit
 		} else {
-			out.Why = "no version of national table " + id + " that covers the capture is verified here"
+			out.tableWhy = "no version of national table " + id + " that covers the capture is verified here"
 			out.tolerance = toleranceUnproven
 		}
 	default:
@@ -156,6 +197,7 @@ func considered(r *Measurement, c *Contents) (out Considered) {
 			out.tolerance = toleranceUnfit
 		}
 	}
+	out.restrict(whyUnassessed)
 	return out
 }
 
@@ -169,8 +211,8 @@ func replacedFrom(register state.View, t *recordv1.NationalTable) string {
 	return ""
 }
 
-// fill computes the considered value. It sets out.Why if the schema lacks the value that the table applies to, or if
-// it is not certain that deducting the permissible error covers the value's uncertainty. The result must be valid.
+// fill computes the considered value. It sets out.tableWhy if the schema lacks the value that the table applies to, or
+// if it is not certain that deducting the permissible error covers the value's uncertainty. The result must be valid.
 func (out *Considered) fill(result abi.Output, schema *approval.Schema, t *recordv1.NationalTable) {
 	scale := int(t.GetScale())
 	value := func(name string) (int64, bool) {
@@ -184,7 +226,7 @@ func (out *Considered) fill(result abi.Output, schema *approval.Schema, t *recor
 	name, _ := forensic.Subject(t)
 	measured, ok := value(name)
 	if !ok {
-		out.Why = fmt.Sprintf("the algorithm gives no %s in %s times 10^%d, which the table requires", name,
+		out.tableWhy = fmt.Sprintf("the algorithm gives no %s in %s times 10^%d, which the table requires", name,
 			t.GetUnit(), scale)
 		return
 	}
@@ -199,7 +241,7 @@ func (out *Considered) fill(result abi.Output, schema *approval.Schema, t *recor
 
 	c, err := forensic.Consider(t, measured)
 	if err != nil {
-		out.Why = err.Error()
+		out.tableWhy = err.Error()
 		return
 	}
 	if name != t.GetValue() {
@@ -211,17 +253,16 @@ func (out *Considered) fill(result abi.Output, schema *approval.Schema, t *recor
 	switch {
 	case out.ErrorOnlyStated:
 	case !stated && slices.ContainsFunc(schema.Values, approval.Field.MentionsUncertainty):
-		out.Why = fmt.Sprintf("the algorithm states an uncertainty, but no %s%s in %s that could be compared with "+
+		out.tableWhy = fmt.Sprintf("the algorithm states an uncertainty, but no %s%s in %s that could be compared with "+
 			"the permissible error", name, approval.UncertaintySuffix, out.Unit)
 		return
 	case stated && uncertainty.Exceeds(c.ErrorMillionths, scale-6):
-		out.Why = fmt.Sprintf("the measurement is too uncertain: its uncertainty of %s exceeds the permissible "+
+		out.tableWhy = fmt.Sprintf("the measurement is too uncertain: its uncertainty of %s exceeds the permissible "+
 			"error of %s", quantity(out.Uncertainty, out.Unit), quantity(out.PermissibleError, out.Unit))
 		out.tolerance = toleranceExceeded
 		return
 	}
-	considered := field.Value(c.Value)
-	out.Considered, out.value = considered.Text, &considered
+	out.value = new(field.Value(c.Value))
 }
 
 // spread returns the difference between the largest and the smallest of the independent values.
@@ -247,11 +288,15 @@ func spread(value func(string) (int64, bool), name string, scale int) string {
 
 // String returns one line with the considered and the measured value.
 func (out *Considered) String() string {
-	if out.Why != "" {
+	unit := strings.TrimSuffix(" "+out.Unit, " 1")
+	text := fmt.Sprintf("%s: considered %s%s", out.Name, out.Considered, unit)
+	switch {
+	case out.NotToBeUsed != "":
+		text = fmt.Sprintf("none: %s; not to be used: %s %s%s", out.Why, out.Name, out.NotToBeUsed, unit)
+	case out.Why != "":
 		return "none: " + out.Why
 	}
-	unit := strings.TrimSuffix(" "+out.Unit, " 1")
-	text := fmt.Sprintf("%s: considered %s%s, measured %s%s", out.Name, out.Considered, unit, out.Measured, unit)
+	text += fmt.Sprintf(", measured %s%s", out.Measured, unit)
 	if out.Uncertainty != "" {
 		text += fmt.Sprintf(" (U %s%s, k = 2)", out.Uncertainty, unit)
 	}

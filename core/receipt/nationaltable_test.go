@@ -47,6 +47,10 @@ func TestMeasuredValueIsShownWithItsConsideredOne(t *testing.T) {
 			c.change(b)
 			contents, _ := verify(t, n, b, nil)
 			s := receipt.Describe(contents.Receipt, contents)
+			if _, ok := s.Considered.Value(); ok || s.Considered.Considered != "" || s.Considered.NotToBeUsed != c.considered {
+				t.Errorf("before the assessment: %+v", s.Considered)
+			}
+			s = unchallenged(contents)
 			if s.Considered.Considered != c.considered || !strings.Contains(s.Considered.Why, c.why) ||
 				(s.Considered.Why == "") != (c.why == "") {
 				t.Errorf("considered %q, none because %q; want %q and %q", s.Considered.Considered, s.Considered.Why, c.considered,
@@ -76,7 +80,7 @@ func TestS2_ConsideredUnderTheVersionInForceAtTheCapture(t *testing.T) {
 	later := n.Measure([]int{0, 1}, receipttest.Capture{Meter: "m-2", Samples: receipttest.Pulse(900, 5)})[0]
 	for index, want := range map[uint64][2]string{first[0]: {"7", "21.567"}, later: {"1", "27.567"}} {
 		contents, report := verify(t, n, n.Bundle(index), nil)
-		s := receipt.Describe(contents.Receipt, contents).Considered
+		s := unchallenged(contents).Considered
 		if report.Verdict != receipt.Verified || s.PermissibleError != want[0] || s.Considered != want[1] ||
 			s.Measured != "28.567" {
 			t.Errorf("record %d: %+v, want %v\n%s", index, s, want, report.String())
@@ -94,7 +98,7 @@ func TestATableRoundsTheMeasuredValueFirst(t *testing.T) {
 	n.Register("m-1")
 	index := n.Measure([]int{0, 1}, receipttest.Capture{Meter: "m-1", Samples: receipttest.Pulse(900, 5)})[0]
 	contents, report := verify(t, n, n.Bundle(index), nil)
-	c := receipt.Describe(contents.Receipt, contents).Considered
+	c := unchallenged(contents).Considered
 	if report.Verdict != receipt.Verified || c.Name != "sum" || c.Measured != "28.567" || c.Displayed != "28.000" ||
 		c.Considered != "21.000" {
 		t.Errorf("got %+v, want 28.567 rounded to 28 and considered as 21\n%s", c, report.String())
@@ -112,4 +116,12 @@ func TestShortDecimal(t *testing.T) {
 			t.Errorf("%d times 10^%d is %q, want %q", c.number, c.scale, got, c.want)
 		}
 	}
+}
+
+// unchallenged returns the assessed summary of a verified measurement to which no statement objects.
+func unchallenged(c *receipt.Contents) receipt.Summary {
+	s := receipt.Describe(c.Receipt, c)
+	s.Standing = &receipt.Standing{Whole: true, Checkpoint: "2027-03-03T01:00:00Z"}
+	s.Assess(&receipt.Report{Verdict: receipt.Verified})
+	return s
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -39,8 +40,9 @@ func (r *Reading) AssessMeasured() Assessment {
 		a.Caveats = slices.DeleteFunc(slices.Clone(a.Caveats), func(c Caveat) bool {
 			return c == CaveatToleranceUnknown || c == CaveatTooUncertain
 		})
-		a.Use = a.Show
 		a.tolerance = toleranceSettled
+		a.Use = a.usable()
+		a.Headline = a.HeadlineIn(time.UTC)
 	}
 	return a
 }
@@ -56,8 +58,10 @@ type Measured struct {
 // combination. It is not safe for concurrent use.
 type Reader struct {
 	// Verifier verifies the bundles. If its Trust is set, an unverified bundle is an error. Otherwise only a
-	// bundle's internal consistency is checked.
+	// bundle's internal consistency is checked, and no reading has a value to use unless OwnLedger is set.
 	Verifier Verifier
+	// OwnLedger states that the caller is a replica, and builds the bundles from the blocks that it has certified.
+	OwnLedger bool
 	// Bundle fetches the bundle of a measurement. The bundle includes the standing part but not the raw vector.
 	Bundle func(context.Context, *Measurement) ([]byte, error)
 	// BundleWithRegister, if set, is called instead of Bundle. It also returns the register proof, which may be
@@ -111,7 +115,7 @@ func (r *Reader) Read(ctx context.Context, m *Measurement, index uint64, table u
 		return nil, err
 	}
 	report := &Report{Verdict: Verified, Steps: []Step{c.signers}}
-	if r.Verifier.Trust == nil {
+	if r.Verifier.Trust == nil && !r.OwnLedger {
 		report = &Report{Verdict: Undecidable, Conclusion: "no trust bundle was given"}
 	}
 	lacksRegister := r.BundleWithRegister != nil && c.LacksRegister()
@@ -187,8 +191,30 @@ func (c *read) reading(m *Measurement, index uint64, report *Report, whole bool)
 	s.Ledger.Origin = c.origin
 	reading.Against = standing.Against
 	reading.Lives = c.Lives
-	reading.Assessment = Assess(FactsOf(report, s))
+	reading.Assessment = s.Assess(report)
+	reading.Considered = s.Considered
 	return reading
+}
+
+// HasValue reports whether m has a value to use if no statement objects to it. c needs only the approval, the
+// parameters and the national table that was in force, if any.
+func HasValue(m *Measurement, c *Contents) bool {
+	s := &Summary{Disposition: dispositionOf(m), StatusFlags: m.Sample.StatusFlags, Considered: considered(m, c),
+		Standing: &Standing{Whole: true, Checkpoint: timeText(m.Sample.CapturedAtUnixNano)}}
+	s.setResult(m, &c.Approval.Schema)
+	return assessGenuine(FactsOf(&Report{Verdict: Verified}, s)).Use == CertifiedValue
+}
+
+// bySeriousness lists the outcomes from the least to the most serious.
+var bySeriousness = []Outcome{OutcomeUnchallenged, OutcomeUnknown, OutcomeCorrected, OutcomeContested, OutcomeCanary,
+	OutcomeLate, OutcomeRefused, OutcomeUncheckable, OutcomeForged}
+
+// MoreSerious reports whether a sum of both values must have the assessment a rather than other.
+func (a *Assessment) MoreSerious(other *Assessment) bool {
+	if a.Outcome == other.Outcome {
+		return a.Use == NoValue && other.Use != NoValue
+	}
+	return slices.Index(bySeriousness, a.Outcome) > slices.Index(bySeriousness, other.Outcome)
 }
 
 func (r *Reader) contents(ctx context.Context, m *Measurement, table uint32) (*read, error) {

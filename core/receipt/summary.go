@@ -129,7 +129,7 @@ type Digests struct {
 }
 
 // Describe summarises a receipt. The contents come from VerifyBundle and add the details that only a bundle has. Pass
-// nil if there is no bundle.
+// nil if there is no bundle. The considered value is withheld until Summary.Assess releases it.
 func Describe(r *Receipt, contents *Contents) Summary {
 	if contents == nil {
 		contents = &Contents{}

@@ -29,8 +29,15 @@ func TestGoldenVectors(t *testing.T) {
 	golden.Bytes(t, "receipts/measurement.receipt", text)
 	golden.Bytes(t, "receipts/measurement.bundle", encoded)
 	golden.JSON(t, "receipts/receipt.json", map[string]any{"report": certified, "summary": receipt.Describe(r, nil)})
-	golden.JSON(t, "receipts/bundle.json", map[string]any{"report": executed, "summary": receipt.Describe(r, contents)})
-	golden.Bytes(t, "receipts/summary.txt", []byte(receipt.Describe(r, contents).String()))
+	golden.JSON(t, "receipts/bundle.json", map[string]any{"report": executed, "summary": assessed(contents, &executed)})
+	golden.Bytes(t, "receipts/summary.txt", []byte(assessed(contents, &executed).String()))
+}
+
+// assessed returns the summary of a bundle as a verifier shows it.
+func assessed(c *receipt.Contents, report *receipt.Report) receipt.Summary {
+	s := receipt.Describe(c.Receipt, c)
+	s.Assess(report)
+	return s
 }
 
 // The vector of a bundle with what became of the measurement since.
@@ -49,8 +56,7 @@ func TestGoldenStanding(t *testing.T) {
 	}
 	contents, report := receipt.VerifyBundle(encoded, n.Trust(), nil)
 	golden.Bytes(t, "receipts/standing.bundle", encoded)
-	golden.JSON(t, "receipts/standing.json", map[string]any{"report": report,
-		"summary": receipt.Describe(contents.Receipt, contents)})
+	golden.JSON(t, "receipts/standing.json", map[string]any{"report": report, "summary": assessed(contents, &report)})
 }
 
 // The vector of a bundle with corrections and doubts.
@@ -74,8 +80,7 @@ func TestGoldenCorrections(t *testing.T) {
 	contents, report := receipt.VerifyBundle(encoded, n.Trust(), nil)
 	golden.Bytes(t, "receipts/corrections.trust", n.Trust().Bytes())
 	golden.Bytes(t, "receipts/corrections.bundle", encoded)
-	golden.JSON(t, "receipts/corrections.json", map[string]any{"report": report,
-		"summary": receipt.Describe(contents.Receipt, contents)})
+	golden.JSON(t, "receipts/corrections.json", map[string]any{"report": report, "summary": assessed(contents, &report)})
 }
 
 func TestSummaryClaimsNoMoreThanItKnows(t *testing.T) {

@@ -24,10 +24,10 @@ func readResult(table *recordv1.NationalTable, fields []approval.Field, values .
 	m := &receipt.Measurement{Result: abi.Output{Values: values}, Claim: new(claim.Claim),
 		Sample: new(sample.Sample), Message: &recordv1.Measurement{Disposition: recordv1.Disposition_DISPOSITION_ON_TIME}}
 	schema := approval.Schema{Values: fields}
-	s := receipt.Describe(&receipt.Receipt{Measurement: m, Proof: &tlog.Proof{Certificate: new(tlog.Certificate)}},
-		&receipt.Contents{Parameters: &claim.Parameters{NationalTable: table.GetTableId()},
-			Approval: &approval.Approval{Schema: schema}, Table: table})
-	assessment := receipt.Assess(receipt.FactsOf(&receipt.Report{Verdict: receipt.Verified}, &s))
+	s := unchallenged(&receipt.Contents{Parameters: &claim.Parameters{NationalTable: table.GetTableId()},
+		Receipt:  &receipt.Receipt{Measurement: m, Proof: &tlog.Proof{Certificate: new(tlog.Certificate)}},
+		Approval: &approval.Approval{Schema: schema}, Table: table})
+	assessment := s.Assess(&receipt.Report{Verdict: receipt.Verified})
 	return receipt.Reading{Considered: s.Considered, Assessment: assessment}
 }
 

@@ -37,7 +37,7 @@ func TestWordingOfValues(t *testing.T) {
 			change(c)
 		}
 		summary := receipt.Describe(c.Receipt, c)
-		a := receipt.Assess(receipt.FactsOf(&report, &summary))
+		a := summary.Assess(&report)
 		considered, ok := summary.Considered.Value()
 		tr.add(title, fmt.Sprintf("%vfigures: %#v %v\n%s, use %s, caveats %v, considered %d %t\n", summary,
 			summary.Figure(receipt.CertifiedValue), summary.Figure(receipt.RecalculatedValue), a.Outcome, a.Use, a.Caveats,
@@ -186,7 +186,7 @@ func TestACorrectedTableCountsOnceItIsProven(t *testing.T) {
 		must(0, c.Lives.ReadTables(c.Receipt.Measurement, s.Store))
 		must(0, bare.Update(c.Lives))
 		want := map[string]string{"": "no national table applies", "br": "considered 21.567", "uy": "was in force"}[table]
-		got := v.Recalculate(c, c.Lives).Considered.String()
+		got := new(v.Recalculate(c, c.Lives).Considered.IgnoringAssessment()).String()
 		if !strings.Contains(got, want) || c.NeededTable() != "" || bare.Table.GetVersion() != 2 {
 			t.Errorf("%q: got %q, want %q; needed table %q, certified table %v",
 				table, got, want, c.NeededTable(), bare.Table)

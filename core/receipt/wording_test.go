@@ -99,7 +99,7 @@ func (s *scene) explain(b *recordv1.Bundle, proof []byte) string {
 	}
 	summary := receipt.Describe(c.Receipt, c)
 	summary.Recalculated = v.Recalculate(c, c.Lives)
-	a := receipt.Assess(receipt.FactsOf(&report, &summary))
+	a := summary.Assess(&report)
 	text := fmt.Sprintln(report.String()+summary.String()+a.Headline, a.Caveats, summary.Figure(a.Use))
 	for _, outcome := range a.Also {
 		text += a.Line(outcome, nil) + "\n"

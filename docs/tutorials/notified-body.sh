@@ -295,8 +295,9 @@ lacre meter parameters br-101 --seal 4712 --reason 'sealed anew' --network netwo
 sign sealed.json sealed.dsse "${body[@]}"
 submit sealed.dsse
 lacre bundle get br-101 1 --network network --module escrow.wasm --out marked
-lacre receipt verify marked --trust network/trust
-lacre receipt show marked --trust network/trust | grep '^recalculated  speed: .* km/h, with the corrected parameters of version 2'
+refused Corrected lacre receipt verify marked --trust network/trust
+lacre receipt show marked --trust network/trust --strict=false |
+  grep '^recalculated  speed: .* km/h, with the corrected parameters of version 2'
 
 say "17. signed on other machines, overtaken, and drafted again"
 mkdir office

@@ -280,8 +280,8 @@ class Drill(Rig):
 
 def verify_receipt(counter: int) -> None:
     receipt = METER_DIRECTORY / f"receipts/{counter}.tlog"
-    report = json.loads(run("lacre", "receipt", "verify", receipt, "--trust", TRUST, "--today", "--json",
-                            "--network", ".lacre/dev", "--require-unchallenged"))
+    report = json.loads(run("lacre", "receipt", "verify", receipt, "--trust", TRUST, "--json",
+                            "--network", ".lacre/dev"))
     summary = report["summary"]
     got = [report["verdict"], summary["meter"], summary["counter"], summary["codeName"], summary["clockSync"]]
     wanted = ["verified", METER, counter, "VALID", "not synchronised"]

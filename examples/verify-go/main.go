@@ -4,7 +4,7 @@
 // digest from the network's operators over a channel that you trust.
 //
 // Exit code 0 means that the receipts are genuine, not that their values may be used. That needs the later
-// statements, which package client and "lacre receipt verify --strict" read.
+// statements, which package client and "lacre receipt verify" read.
 package main
 
 import (
@@ -61,7 +61,7 @@ func check(trustFile string, receipts []string) (allVerified bool, err error) {
 		}
 		summary := receipt.Describe(r, nil)
 		// A genuine record may have no value to use. Only the assessment decides that.
-		if a := receipt.Assess(receipt.FactsOf(&report, &summary)); a.Use == receipt.NoValue {
+		if a := summary.Assess(&report); a.Use == receipt.NoValue {
 			fmt.Printf("%s: no value to use: %s\n", path, a.Headline)
 		}
 		fmt.Print(summary)

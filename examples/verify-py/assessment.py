@@ -132,6 +132,8 @@ def assess(f: Findings, notes: list[str]) -> dict[str, Any]:
             notes.append("the value cannot be recalculated: %s" % err)
     dated = f.whole and not f.signers_replaced
     outcome, *also = outcomes + _applying(unknown=not dated or choice.unproven) or ["unchallenged"]
+    if "unknown" in (outcome, *also) or f.history.header["status_flags"]:
+        choice = choice._replace(use="none", value=None)
     found = {"outcome": outcome, "also": also, "use": choice.use,
              "caveats": _caveats(f) + _applying(toleranceUnknown=choice.unproven or choice.unfit,
                                                 tooUncertain=choice.too_uncertain),

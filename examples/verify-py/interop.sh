@@ -33,6 +33,9 @@ expect() { # expect CODE ARGUMENT...
   [ "$got" -eq "$want" ] || { echo "lacre receipt verify $*: exit code $got, want $want" && cat "$made/out" && exit 1; }
 }
 pin=$("$made/lacre" trust show --trust "$receipts/trust.bundle" | awk '/^digest/ {print $2}')
+expect 2 "$receipts/measurement.bundle" --trust "$receipts/trust.bundle" # it lacks the later statements
+expect 1 "$receipts/standing.bundle" --trust "$receipts/trust.bundle"    # they contest it
+export LACRE_STRICT=0                                                    # from here on, the code is the verdict
 expect 0 "$receipts/measurement.bundle" --trust "$receipts/trust.bundle"
 expect 0 "$receipts/measurement.receipt" --trust "$receipts/trust.bundle" --pin "$pin" --json
 expect 1 "$receipts/measurement.receipt" --trust core/testdata/trust.bundle

@@ -226,6 +226,7 @@ class Measurements(unittest.TestCase):
                 (["--max-fuel", "-1"], 64, "want 0 or more"),
                 (["nowhere", "late.bundle"], 3, "Outcome: late")):
             command = [sys.executable, "-B", str(HERE / "verify.py"), "--trust", "trust", "corrected.bundle"]
+            arguments.append("--strict=false")
             done = subprocess.run(command + arguments, cwd=DATA, capture_output=True, text=True)
             self.assertEqual(done.returncode, code, done.stderr)
             self.assertIn(want, done.stdout + done.stderr)
@@ -236,12 +237,14 @@ class Measurements(unittest.TestCase):
                 ("", ["plain.bundle", "--strict", *speed], 0, "usable as of 2026-"),
                 ("1", ["plain.bundle", "--max-fuel", "9", *speed], 2,
                  "not recomputed: the module needs more than 9 fuel"),
-                ("1", ["plain.bundle"], 2, "not recomputed: give --module"),
+                ("", ["plain.bundle"], 2, "not recomputed: give --module"),
                 ("1", ["plain.bundle.standing"], 0, "signed a counter twice"),  # it has no raw vector
-                ("true", ["doubted.bundle"], 1, "the outcome is contested"),
+                ("", ["doubted.bundle"], 1, "the outcome is contested"),
                 ("1", ["corrected.bundle", *speed], 1, "the outcome is corrected"),
                 ("1", ["refused.bundle"], 1, "the outcome is refused"),
                 ("0", ["doubted.bundle"], 0, ""),
+                ("0", ["--strict", "doubted.bundle"], 1, "the outcome is contested"),
+                ("true", ["doubted.bundle", "--strict=false"], 0, ""),
                 ("yes", ["plain.bundle"], 64, "LACRE_STRICT is 'yes'; want 1 or 0")):
             command = [sys.executable, "-B", str(HERE / "verify.py"), "--trust", "trust", *arguments]
             done = subprocess.run(command, cwd=DATA, capture_output=True, text=True,

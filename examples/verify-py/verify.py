@@ -2,13 +2,13 @@
 """Verifies a Lacre receipt or bundle offline, written from docs/formats.md ("Receipts", "Bundles") and nothing else.
 
 usage: verify.py RECEIPT|BUNDLE|CASE... --trust TRUST [--pin HEX] [--authorities PEM] [--retirements FILE]
-                 [--module WASM] [--max-fuel N] [--json] [--strict]
+                 [--module WASM] [--max-fuel N] [--json] [--strict=false]
 
-Exit codes: 0 verified, 1 refuted (or another trust bundle than the pinned one), 2 undecidable, 3 a file could not be read,
-64 wrong usage. With several files, the exit code is that of the first one that is not verified.
+Exit codes: 0 the value may be used, and the result was recomputed if the file has its raw vector; 1 no (or another
+trust bundle than the pinned one); 2 unknown; 3 a file could not be read; 64 wrong usage. With several files, the exit
+code is the first one that is not 0.
 
-With --strict, or LACRE_STRICT=1, 0 also means that the value may be used, and that the result was recomputed if the
-file has its raw vector. Otherwise the code is 1 for no, and 2 for unknown.
+With --strict=false, or LACRE_STRICT=0, the code is only the verdict: 0 verified, 1 refuted, 2 undecidable.
 """
 import argparse
 import json
@@ -576,7 +576,8 @@ def print_assessment(report: dict[str, Any]) -> None:
     if beyond_epoch(report["steps"]):
         print("Not usable: either a recovery dropped this file's block, or retired keys were misused.")
     else:
-        print("Outcome: " + ", also ".join([a["outcome"]] + a["also"]))
+        valueless = a["outcome"] == "unchallenged" and a["use"] == "none"
+        print("Outcome: " + ", also ".join([a["outcome"]] + a["also"]) + (", but no value to use" if valueless else ""))
     if "asOf" in a:
         print("As of: %s; the files show nothing later" % a["asOf"])
     elif "known_until" in report:
@@ -588,8 +589,7 @@ def print_assessment(report: dict[str, Any]) -> None:
     if report["value"] is None:
         print("Value to use: none")
     else:
-        label = "Value to use" if "asOf" in a else "Value, which may have been corrected or contested since"
-        show("%s: %s, %s" % (label, report["value"]["text"], a["use"]))
+        show("Value to use: %s, %s" % (report["value"]["text"], a["use"]))
 
 
 def print_report(path: str, report: dict[str, Any]) -> None:
@@ -615,7 +615,7 @@ OFFLINE_PROVISO = (", unless the meter's key signed a counter twice, or the file
 
 
 def strict_exit(report: dict[str, Any]) -> tuple[int, str]:
-    """Returns the exit code under --strict, and a line that explains it. See docs/reference/commands.md."""
+    """Returns the default exit code, and a line that explains it. See docs/reference/commands.md."""
     a = report["assessment"]
     steps = {step["name"]: step for step in report["steps"]}
     if a["outcome"] in ("unknown", "uncheckable"):
@@ -631,11 +631,11 @@ def strict_exit(report: dict[str, Any]) -> tuple[int, str]:
     return EXIT[VERIFIED], "usable as of " + a["asOf"] + OFFLINE_PROVISO
 
 
-def strict_by_default() -> bool:
-    """Reads LACRE_STRICT. Raises ValueError if it is neither on nor off."""
-    value = os.environ.get("LACRE_STRICT", "")
-    if value not in ("", "0", "false", "1", "true"):
-        raise ValueError("LACRE_STRICT is %.40r; want 1 or 0" % value)
+def is_strict(flag: Optional[str]) -> bool:
+    """Reads the value of --strict, or else LACRE_STRICT. Raises ValueError if it is neither on nor off."""
+    name, value = ("--strict", flag) if flag is not None else ("LACRE_STRICT", os.environ.get("LACRE_STRICT") or "1")
+    if value not in ("1", "true", "0", "false"):
+        raise ValueError("%s is %.40r; want 1 or 0" % (name, value))
     return value in ("1", "true")
 
 
@@ -676,12 +676,13 @@ def main(arguments):
     parser.add_argument("--max-fuel", metavar="N", type=int, default=recompute.MAX_FUEL,
                         help="abandon a run of the module after this much fuel (default %(default)d)")
     parser.add_argument("--json", action="store_true", help="print one JSON value instead of text")
-    parser.add_argument("--strict", action="store_true",
-                        help="exit with 0 only if the value may be used; 1 means no, 2 unknown "
-                             "(default: $LACRE_STRICT)")
-    given = parser.parse_args(arguments)
+    parser.add_argument("--strict", metavar="false",
+                        help="--strict=false exits with the verdict, even if the value must not be used "
+                             "(default: $LACRE_STRICT, or true)")
+    # --strict takes a value only after an equals sign, so a file may follow it.
+    given = parser.parse_args(["--strict=true" if word == "--strict" else word for word in arguments])
     try:
-        strict = given.strict or strict_by_default()
+        strict = is_strict(given.strict)
     except ValueError as err:
         parser.error(str(err))
     if given.pin and not (given.trust and re.fullmatch("[0-9a-f]{64}", given.pin)):

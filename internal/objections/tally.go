@@ -21,6 +21,9 @@ type Kind struct {
 	Module, Parameters digest.Digest
 	Code               uint32
 	Late               bool
+	// Valueless is set if the measurement has no value to use even without an objection. The outcome does not depend
+	// on it, so only a caller that counts such measurements sets it.
+	Valueless bool
 }
 
 // KindOf returns the kind of a measurement.

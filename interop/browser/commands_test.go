@@ -42,8 +42,8 @@ func (s stage) fileCommands(c situation) shown {
 		c.use != "none" && want.considered(c.use) == "" {
 		s.Fatalf("receipt show: got %+v, want %s with the value %s", want, c.outcome, c.use)
 	}
-	out, code := run("verify", "--json", "--require-unchallenged")
-	if got := decode[shown](s.T, out).Assessment; got != want.Assessment || (code == 0) != (c.outcome == "unchallenged") {
+	out, code := run("verify", "--json")
+	if got := decode[shown](s.T, out).Assessment; got != want.Assessment || (code == 0) != (c.use == "certified") {
 		s.Errorf("receipt verify: got %+v and exit code %d; receipt show has %+v", got, code, want.Assessment)
 	}
 	for _, command := range []string{"verify", "show"} {

@@ -45,6 +45,9 @@ func NewPace(m *meter.Registration) *Pace {
 // Join makes the recordings contiguous, whatever the meter's instrument.
 func (p *Pace) Join() { p.joined = true }
 
+// IsJoined reports whether the recordings are contiguous.
+func (p *Pace) IsJoined() bool { return p.joined }
+
 // Next returns the start and the duration of the next recording. The duration is 0 unless recordings are contiguous.
 func (p *Pace) Next(samples int) (time.Time, time.Duration) {
 	if !p.joined {

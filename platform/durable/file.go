@@ -17,6 +17,7 @@ package durable
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -32,7 +33,7 @@ import (
 // On error the old content remains, with one exception: if only the last step failed (the directory's fsync), the
 // new content is already visible but may not survive a power cut. The caller must treat the outcome as unknown.
 func WriteFile(path string, content []byte, mode fs.FileMode) error {
-	temporary, err := writeTemporary(path, content, mode)
+	temporary, err := writeTemporary(path, writing(content), mode)
 	if err != nil {
 		return err
 	}
@@ -44,12 +45,15 @@ func WriteFile(path string, content []byte, mode fs.FileMode) error {
 
 // ReplaceFile is like WriteFile for an existing file, and preserves its mode, owner and group. For example, root
 // can use it to change a configuration that a service's user reads.
-func ReplaceFile(path string, content []byte) error {
+func ReplaceFile(path string, content []byte) error { return ReplaceWith(path, writing(content)) }
+
+// ReplaceWith is like ReplaceFile, but calls write for the content.
+func ReplaceWith(path string, write func(io.Writer) error) error {
 	standing, err := os.Stat(path)
 	if err != nil {
 		return err
 	}
-	temporary, err := writeTemporary(path, content, portable.Perm(path, standing))
+	temporary, err := writeTemporary(path, write, portable.Perm(path, standing))
 	if err != nil {
 		return err
 	}
@@ -75,7 +79,7 @@ func OwnLike(path, other string) error {
 // CreateFile is like WriteFile but fails with an error that matches fs.ErrExist if path exists. Keys are created
 // with it, so that no race can overwrite one.
 func CreateFile(path string, content []byte, mode fs.FileMode) error {
-	temporary, err := writeTemporary(path, content, mode)
+	temporary, err := writeTemporary(path, writing(content), mode)
 	if err != nil {
 		return err
 	}
@@ -126,9 +130,17 @@ func createUnlinked(temporary, path string, content []byte, mode fs.FileMode) er
 	return nil
 }
 
-// writeTemporary writes and syncs content to a temporary file next to path and returns its name. On error it leaves
-// no file behind.
-func writeTemporary(path string, content []byte, mode fs.FileMode) (_ string, err error) {
+// writing returns a function that writes content.
+func writing(content []byte) func(io.Writer) error {
+	return func(w io.Writer) error {
+		_, err := w.Write(content)
+		return err
+	}
+}
+
+// writeTemporary calls write for a temporary file next to path, syncs that file and returns its name. On error it
+// leaves no file behind.
+func writeTemporary(path string, write func(io.Writer) error, mode fs.FileMode) (_ string, err error) {
 	file, err := portable.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*.tmp", mode)
 	if err != nil {
 		return "", fmt.Errorf("write %s: %w", path, err)
@@ -138,7 +150,7 @@ func writeTemporary(path string, content []byte, mode fs.FileMode) (_ string, er
 			err = errors.Join(fmt.Errorf("write %s: %w", path, err), os.Remove(file.Name()))
 		}
 	}()
-	_, err = file.Write(content)
+	err = write(file)
 	if err == nil {
 		if err = file.Chmod(mode); unknown(err) {
 			err = nil // the file system has no modes, as on a USB stick

@@ -94,8 +94,8 @@ type Step struct {
 	objected bool // an interval is contested or corrected
 }
 
-// Missing is a fault: a time that is not accounted for exactly once. From equals Until if the fault is at the boundary
-// between two intervals.
+// Missing is a fault: a time that is not accounted for exactly once, or by a sample with error flags. From equals Until
+// if the fault is at the boundary between two intervals.
 type Missing struct {
 	From         time.Time `json:"from"`
 	Until        time.Time `json:"until"`
@@ -113,6 +113,7 @@ const (
 	notOnLedger         = "not on the ledger" // the meter signed samples that never arrived
 	notMeasured         = "not measured"      // a gap between two intervals
 	measuredDifferently = "measured twice, with different results; billed once"
+	reportedErrors      = "the meter reported error flags; the amount is included, but must not be used"
 	signedUnfinished    = "the last interval was signed before it ended"
 	nextWindowUnknown   = "the next window is missing, and may begin just before the end of this period or step"
 )

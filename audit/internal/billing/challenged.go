@@ -23,7 +23,8 @@ type ChallengedPart struct {
 	Amounts []approval.Value `json:"amounts"`
 }
 
-// applyAssessments gives the bill the assessments and objections of its billed spans (stage 7). It changes no amount.
+// applyAssessments gives the bill the assessments and objections of its billed spans, and a fault for each span with
+// error flags (stage 7). It changes no amount.
 func (b *billBuilder) applyAssessments() error {
 	for _, m := range b.meters {
 		for _, s := range m.billed {
@@ -31,6 +32,9 @@ func (b *billBuilder) applyAssessments() error {
 				continue
 			}
 			b.bill.mergeAssessment(s.assessment)
+			if slices.Contains(s.assessment.Caveats, receipt.CaveatStatusFlags) {
+				b.addMissing(s.billedAt(), s.until, s.samples(), reportedErrors)
+			}
 			switch s.assessment.Outcome {
 			case receipt.OutcomeContested, receipt.OutcomeCorrected:
 				if err := b.addChallenged(s); err != nil {
@@ -48,7 +52,7 @@ func (b *Bill) mergeAssessment(a *receipt.Assessment) {
 	if b.Assessment != nil {
 		caveats = b.Assessment.Caveats
 	}
-	if b.Assessment == nil || seriousness(a.Outcome) > seriousness(b.Assessment.Outcome) {
+	if b.Assessment == nil || a.MoreSerious(b.Assessment) {
 		b.Assessment = new(*a) // a copy, because spans share a
 	}
 	b.Assessment.Caveats = appendDistinct(caveats, a.Caveats...)
@@ -56,16 +60,6 @@ func (b *Bill) mergeAssessment(a *receipt.Assessment) {
 		b.Against = appendDistinct(b.Against, objection.Text)
 	}
 }
-
-// billedOutcomes lists the outcomes that a billed measurement can have, from the least to the most serious.
-var billedOutcomes = []receipt.Outcome{
-	receipt.OutcomeUnchallenged,
-	receipt.OutcomeUnknown,
-	receipt.OutcomeCorrected,
-	receipt.OutcomeContested,
-}
-
-func seriousness(outcome receipt.Outcome) int { return slices.Index(billedOutcomes, outcome) }
 
 // addChallenged lists the contested or corrected span s, in the last part if s continues it.
 func (b *billBuilder) addChallenged(s meterSpan) error {

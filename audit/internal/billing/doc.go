@@ -31,7 +31,8 @@
 //   - A span is what a meter counted between two times. Every interval, session and delivery becomes a span.
 //   - A copy is an interval that a meter signed again in another sample.
 //   - A lead-in is an interval of the previous period that reaches the start of this one. It adds no amount.
-//   - A fault is a time that is not accounted for exactly once (Bill.Missing). It makes the bill incomplete.
+//   - A fault is a time that is not accounted for exactly once, or by a sample with error flags (Bill.Missing). It
+//     makes the bill incomplete.
 //   - An unproven end (Bill.Open) means that the period may have sessions before a station's first page on the
 //     ledger, or after its last. It also makes the bill incomplete.
 //   - An assumption is something that the amount depends on, and that the signed data cannot decide. It leaves the

@@ -54,13 +54,24 @@ func (b *Bill) isUnusable() bool {
 	return b.Assessment != nil && b.Assessment.Use == receipt.NoValue
 }
 
+// UnusableValues describes what a sum includes, given its assessment, which has no value to use.
+func UnusableValues(a *receipt.Assessment) string {
+	switch a.Outcome {
+	case receipt.OutcomeContested, receipt.OutcomeCorrected:
+		return "contested or corrected values"
+	case receipt.OutcomeUnknown:
+		return "values that may have been contested or corrected"
+	}
+	return "values of samples with error flags"
+}
+
 func (b *Bill) writeAssessment(out *strings.Builder) {
 	if b.Assessment == nil {
 		return
 	}
 	fmt.Fprintln(out, b.Assessment.HeadlineIn(b.zone))
 	if b.isUnusable() {
-		out.WriteString("DO NOT USE this bill: it includes contested or corrected values\n")
+		fmt.Fprintf(out, "DO NOT USE this bill: it includes %s\n", UnusableValues(b.Assessment))
 	}
 	for _, caveat := range b.Assessment.Caveats {
 		fmt.Fprintln(out, caveat.Text())

@@ -87,14 +87,15 @@ If an approval withholds its module, pass the copy that you were lent with
 what was not checked.
 
 Exit code: 0 if there are no findings; 1 if there are findings; 2 if something
-could not be checked, or the ledger ends under replaced keys. With --strict, 2
-also if a result was not recomputed, unless its raw vector has expired.`,
+could not be checked, or the ledger ends under replaced keys. It is also 2 if a
+result was not recomputed, unless its raw vector has expired; --strict=false
+accepts that, as an audit of a sample needs.`,
 		Example: `  lacre audit
   lacre audit --ledger nodes/replica-authority/data --trust trust --module escrow.wasm
   lacre audit --ledger nodes/replica-authority/data --trust trust --cross-check budgeted
-  lacre audit --ledger 127.0.0.1:7401 --spki HEX --trust trust --sample 1% --resume
-  lacre audit --tiles https://ledger.example --trust trust
-  lacre audit --tiles https://ledger.example --trust trust --save-tiles mirror
+  lacre audit --ledger 127.0.0.1:7401 --spki HEX --trust trust --sample 1% --strict=false
+  lacre audit --tiles https://ledger.example --trust trust --strict=false
+  lacre audit --tiles https://ledger.example --trust trust --strict=false --save-tiles mirror
   lacre audit --ledger .lacre/dev/nodes/replica-authority/data --trust .lacre/dev/trust --json`,
 		Args: base.Exactly(0),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -239,9 +240,10 @@ func whyNotRecomputed(r *audit.Report) string {
 	case r == nil:
 		return ""
 	case r.ReExecuted+r.Expired.RawVectors < r.Measurements:
-		return fmt.Sprintf("only %d of %d results were recomputed", r.ReExecuted, r.Measurements)
+		return fmt.Sprintf("only %d of %d results were recomputed; --strict=false accepts that", r.ReExecuted,
+			r.Measurements)
 	case r.FromHeight > 0 && r.SamplePermille < 1000:
-		return "the audit that was resumed did not recompute every result"
+		return "the audit that was resumed did not recompute every result; --strict=false accepts that"
 	}
 	return ""
 }

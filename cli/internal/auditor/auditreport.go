@@ -92,7 +92,7 @@ something could not be decided, or the ledger ends under replaced keys. With
 	f.StringVar(&r.table, "csv", "", "`file` to write one row per meter to, as CSV")
 	r.StateFlags(c, defaultReportState, "continue from the saved state")
 	base.Rare(c, "overdue", "module", "owners", "state", "resume")
-	a.StrictFlag(c)
+	a.StrictOnRequest(c)
 	return a.Summarising(c)
 }
 

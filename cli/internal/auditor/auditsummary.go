@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/audit"
+	"github.com/lacre-metrology/lacre/audit/measurements"
 	"github.com/lacre-metrology/lacre/audit/overview"
 	"github.com/lacre-metrology/lacre/audit/source"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
@@ -123,6 +124,9 @@ func summariseReport(r *overview.Report) base.Summary {
 	}
 	if n := r.Outcomes[receipt.OutcomeContested] + r.Outcomes[receipt.OutcomeCorrected]; n > 0 {
 		s.Warn(plural.Phrase(n, "measurement is", "measurements are") + " contested or corrected")
+	}
+	if n := r.Outcomes[measurements.NoValueToUse]; n > 0 {
+		s.Warn(plural.Phrase(n, "unchallenged measurement has", "unchallenged measurements have") + " no value to use")
 	}
 	if r.Ledger != nil {
 		s.Warn(r.Ledger.Unconfirmed)

@@ -18,8 +18,8 @@ type App struct {
 	Details  bool     // --details flag of the running command
 	Zone     ZoneFlag // --zone of a command that takes a time
 
-	Strict              bool // --strict, or its variable
-	RequireUnchallenged bool // --require-unchallenged
+	Strict      bool // --strict, its variable, or the command's default
+	StrictGiven bool // the flag or the variable decided Strict
 
 	// Interrupted is closed when a signal interrupts the command, which cancels its prompts. It may be nil.
 	Interrupted <-chan struct{}

@@ -48,7 +48,7 @@ func (a *App) ApplyEnvironment(c *cobra.Command) error {
 			return Usage("%s: %w", variable, err)
 		}
 	}
-	return a.applyStrictVariable(c)
+	return a.applyStrict(c)
 }
 
 // NetworkFlag returns the text to append to a suggested command so that it uses the network directory of t.

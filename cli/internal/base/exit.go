@@ -23,7 +23,7 @@ const (
 	ExitUndecidable = 2  // a check lacks data that it needs: neither verified nor refuted
 	ExitFailed      = 3  // the command failed: refused by the network, unreachable, unreadable file
 	ExitDataLoss    = 4  // stored data is damaged
-	ExitUndelivered = 5  // with --strict: a sample is signed, but not known to be recorded
+	ExitUndelivered = 5  // a sample is signed, but not known to be recorded
 	ExitUsage       = 64 // the command line is wrong (EX_USAGE of sysexits.h)
 	ExitInterrupted = 130
 )
@@ -37,14 +37,15 @@ const ExitCodes = `The exit codes of all commands:
   2    a check could not decide, because something that it needs is missing
   3    the command failed: refused by the network, unreachable, unreadable file
   4    stored data is damaged (DATA_LOSS)
-  5    with --strict: a sample is signed, but not known to be recorded
+  5    a sample is signed, but not known to be recorded
   64   the command line is wrong
   130  interrupted
 
-A genuine record exits with 0 even if its value may not be used. With --strict
-or LACRE_STRICT=1, a command that shows a value, a sum or a verdict exits with 0
-only if every value is usable, the period is complete, and every result that
-could be recomputed was. 1 then means no, and 2 unknown.
+A command that gives a verdict, a sum, a bill or a notice exits with 0 only if
+every value is usable, the period is complete, and every result that could be
+recomputed was. 1 then means no, and 2 unknown. Lists do the same with --strict.
+With --strict=false or LACRE_STRICT=0, a genuine record exits with 0 even if its
+value may not be used.
 `
 
 // ExitError attaches an exit code to an error. Err is nil if the command has already printed the cause.

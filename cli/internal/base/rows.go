@@ -3,7 +3,6 @@ package base
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/lacre-metrology/lacre/audit/history"
 	"github.com/lacre-metrology/lacre/audit/measurements"
@@ -19,30 +18,18 @@ func (a *App) RowTable() *measurements.Table {
 	return t
 }
 
-// SayStale warns about rows that an existing output file shows as usable although they no longer are.
-func (a *App) SayStale(path string, stale []measurements.Stale) {
+// SayChanged reports the earlier rows of an output file that have got another assessment.
+func (a *App) SayChanged(path string, changes []measurements.Change) {
 	var rows uint64
-	for _, s := range stale {
-		rows += s.Counters.Count()
+	for _, c := range changes {
+		rows += c.Counters.Count()
 	}
 	if rows == 0 {
 		return
 	}
-	a.Say("warning: %d of the rows already in %s have since been contested or corrected, or are too uncertain, and "+
-		"the file does not show it; write a new file to update them", rows, path)
-	for _, s := range stale {
-		a.Say("  %s", s)
-	}
-}
-
-// NoteFile adds to r what an existing output file shows: unusable is its measurements.File.Unusable, and stale lists
-// the rows that it wrongly shows as usable.
-func (r *Result) NoteFile(path string, unusable uint64, stale []measurements.Stale) {
-	switch {
-	case unusable > 0:
-		r.Unusable = fmt.Sprintf("%s has %s without a value to use", path, plural.Count(unusable, "earlier row"))
-	case len(stale) > 0:
-		r.Unusable = fmt.Sprintf("%s: %s", path, stale[0])
+	a.Say("warning: updated %s in %s, because the assessment has changed", plural.Count(rows, "earlier row"), path)
+	for _, c := range changes {
+		a.Say("  %s", c)
 	}
 }
 

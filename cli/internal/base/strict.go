@@ -1,7 +1,6 @@
 package base
 
-// This file maps a result to the exit codes of --strict and --require-unchallenged. See "Strict exit codes" in
-// docs/reference/commands.md.
+// This file maps a result to the exit codes of --strict. See "Strict exit codes" in docs/reference/commands.md.
 
 import (
 	"fmt"
@@ -17,34 +16,48 @@ import (
 // StrictVariable is the environment variable that supplies the default of --strict.
 const StrictVariable = "LACRE_STRICT"
 
-// StrictFlag adds --strict to a command that passes its result to [App.Judge].
+const strictUsage = "exit with 0 only if the result is usable and complete; 1 means no, 2 unknown"
+
+// StrictFlag adds --strict, which is on by default, to a command that passes its result to [App.Judge].
 func (a *App) StrictFlag(c *cobra.Command) *cobra.Command {
-	const usage = "exit with 0 only if the result is usable and complete; 1 means no, 2 unknown"
-	a.declareStrict(c, usage)
+	declareStrict(c, true, strictUsage)
+	return c
+}
+
+// StrictOnRequest is like StrictFlag, but the flag is off by default. It is for a command such as a list, whose success
+// does not suggest that a value may be used.
+func (a *App) StrictOnRequest(c *cobra.Command) *cobra.Command {
+	declareStrict(c, false, strictUsage)
 	return c
 }
 
 // AlwaysStrict adds --strict to a command whose exit code is already its verdict.
 func (a *App) AlwaysStrict(c *cobra.Command) {
-	a.declareStrict(c, "changes nothing, because the exit code is always the verdict")
+	declareStrict(c, false, "changes nothing, because the exit code is always the verdict")
 }
 
-func (a *App) declareStrict(c *cobra.Command, usage string) {
-	c.Flags().BoolVar(&a.Strict, "strict", false, usage+" (default: $"+StrictVariable+")")
+func declareStrict(c *cobra.Command, byDefault bool, usage string) {
+	c.Flags().Bool("strict", byDefault, usage+"; also $"+StrictVariable)
 	annotate(c, VariableKey, StrictVariable, []string{"strict"})
 	Rare(c, "strict")
 }
 
-// applyStrictVariable sets --strict from the environment, if the command has that flag and the user did not give it.
-func (a *App) applyStrictVariable(c *cobra.Command) error {
+// applyStrict sets a.Strict and a.StrictGiven from the command's flag, or else from the environment.
+func (a *App) applyStrict(c *cobra.Command) error {
 	f := c.Flags().Lookup("strict")
-	if f == nil || f.Changed || f.Annotations[VariableKey] == nil {
+	if f == nil || f.Annotations[VariableKey] == nil {
 		return nil
 	}
-	switch value := os.Getenv(StrictVariable); value {
+	value := os.Getenv(StrictVariable)
+	a.StrictGiven = f.Changed || value != ""
+	if f.Changed || value == "" {
+		value = f.Value.String()
+	}
+	switch value {
 	case "1", "true":
 		a.Strict = true
-	case "", "0", "false":
+	case "0", "false":
+		a.Strict = false
 	default:
 		return Usage("%s is %.40q; want 1 or 0", StrictVariable, value)
 	}
@@ -64,6 +77,7 @@ type Result struct {
 	Incomplete    string // why a part of the period or of the answer may be missing
 	NotRecomputed string // why a result was not recomputed, although its raw vector exists
 	Offline       bool   // the assessments rest on files alone
+	Binding       bool   // it is a bill or a notice
 
 	equivocationsUnproven bool // only a replica's word shows that no key signed a counter twice
 
@@ -110,8 +124,8 @@ func isEarlier(a, b string) bool {
 }
 
 // exitCode returns 0 if the result is usable, 1 if it is not, and 2 if that is unknown, with the reason. A definite no
-// takes precedence. Unless strict is set, the codes are those that --require-unchallenged was released with.
-func (r *Result) exitCode(strict bool) (code int, why string) {
+// takes precedence. asked reports that the user gave --strict.
+func (r *Result) exitCode(asked bool) (code int, why string) {
 	if r.Unusable != "" {
 		return ExitRefuted, r.Unusable
 	}
@@ -119,13 +133,8 @@ func (r *Result) exitCode(strict bool) (code int, why string) {
 		switch {
 		case v.Outcome == receipt.OutcomeUnknown, v.Outcome == receipt.OutcomeUncheckable:
 			code, why = ExitUndecidable, v.explain(v.Headline)
-		case v.Outcome != receipt.OutcomeUnchallenged:
+		case v.Outcome != receipt.OutcomeUnchallenged, v.Use != receipt.CertifiedValue:
 			return ExitRefuted, v.explain(v.Headline)
-		case v.Use == receipt.CertifiedValue:
-		case strict:
-			return ExitRefuted, v.explain(fmt.Sprintf("there is no value to use; the caveats are %v", v.Caveats))
-		default:
-			code, why = ExitUndecidable, v.explain("there is no value to use")
 		}
 	}
 	switch {
@@ -133,9 +142,9 @@ func (r *Result) exitCode(strict bool) (code int, why string) {
 		return code, why
 	case r.Incomplete != "":
 		return ExitUndecidable, r.Incomplete
-	case r.equivocationsUnproven && strict:
+	case r.equivocationsUnproven && (r.Binding || asked): // one unreadable event can cause this for all meters
 		return ExitUndecidable, whyUnproven
-	case r.NotRecomputed != "" && strict:
+	case r.NotRecomputed != "":
 		return ExitUndecidable, r.NotRecomputed
 	}
 	return ExitOK, ""
@@ -144,8 +153,11 @@ func (r *Result) exitCode(strict bool) (code int, why string) {
 // claim returns what exit code 0 means for r, which must have a value.
 func (r *Result) claim() string {
 	text := "usable as of " + r.values[0].AsOf // all other pairs of outcome and use have another code
-	if r.Offline {
+	switch {
+	case r.Offline:
 		return text + offlineProviso
+	case r.equivocationsUnproven:
+		return text + ", unless the meter's key signed a counter twice; only one replica's word shows that it did not"
 	}
 	return text
 }
@@ -157,23 +169,21 @@ func (v *assessedValue) explain(why string) string {
 	return v.subject + ": " + why
 }
 
-// Judge returns the exit status of a command that has printed r. usual is the command's exit code without --strict and
-// --require-unchallenged, which never turn a failure into a success.
+// Judge returns the exit status of a command that has printed r. usual is the command's exit code with --strict=false.
+// Judge never turns a failure into a success.
 func (a *App) Judge(r *Result, usual int) error {
-	if !a.Strict && !a.RequireUnchallenged {
+	if !a.Strict {
 		return Exit(usual)
 	}
-	code, why := r.exitCode(a.Strict)
+	code, why := r.exitCode(a.StrictGiven)
 	switch {
 	case usual != ExitOK && usual != ExitUndecidable:
 		return Exit(usual)
 	case code == ExitOK:
-		if a.Strict && usual == ExitOK && len(r.values) > 0 {
+		if usual == ExitOK && len(r.values) > 0 && !a.Brief() { // a summary has the time already
 			a.Say("%s", r.claim())
 		}
 		return Exit(usual)
-	case !a.Strict:
-		return Exit(code)
 	case code == ExitRefuted:
 		return &ExitError{Code: code, Err: fmt.Errorf("not usable: %s", why)}
 	}

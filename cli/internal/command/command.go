@@ -81,8 +81,7 @@ it with approved software, and a replicated ledger keeps the record.
 
 At a terminal, a command prints a summary. --details or a pipe gives the whole
 report, and --json gives it to programs. LACRE_NETWORK and LACRE_TRUST supply
-the defaults of --network and --trust. ` + screen.NoColourVariable + ` turns colours off. In scripts,
-set LACRE_STRICT=1, so that exit code 0 means that a value may be used.`,
+the defaults of --network and --trust. ` + screen.NoColourVariable + ` turns colours off.`,
 		Example: `  lacre demo
   lacre dev
   lacre --version

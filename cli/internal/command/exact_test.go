@@ -56,11 +56,13 @@ func measured(t *testing.T) (text, bundle, trusted []byte) {
 // to them on the way proves nothing against the measurement: the verdict is undecidable,
 // with the cause and the remedy. What is false stays refuted.
 func TestB2_AChangedFormIsUndecidableAndNotRefuted(t *testing.T) {
+	t.Setenv(base.StrictVariable, "0") // the exit code is the verdict
 	text, bundle, trusted := measured(t)
 	dir := t.TempDir()
 	trust, file := write(t, filepath.Join(dir, "trust"), trusted), filepath.Join(dir, "file")
 	for _, good := range [][]byte{text, bundle} {
-		if code, says := run(t, "receipt", "verify", write(t, file, good), "--trust", trust); code != base.ExitOK {
+		code, says := run(t, "receipt", "verify", write(t, file, good), "--trust", trust)
+		if code != base.ExitOK {
 			t.Fatalf("exit code %d: %s", code, says)
 		}
 	}

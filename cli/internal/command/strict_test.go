@@ -13,13 +13,17 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 )
 
-// judgingCommands show a value or a sum, sign samples, or may leave results unchecked. They call base.App.Judge, or
-// have their own codes for samples that are not delivered.
+// strictCommands give a verdict, a sum, a bill or a notice, or sign real samples. They call base.App.Judge, or have
+// their own codes for samples that are not delivered.
+var strictCommands = []string{
+	"audit", "bundle show", "bundle verify", "canary send", "meter bill", "meter heartbeat", "meter send", "module run",
+	"notice", "ocmf verify", "receipt report", "receipt show", "receipt verify",
+}
+
+// judgingCommands do the same only with --strict, because their success does not suggest that a value may be used.
 var judgingCommands = []string{
-	"affected", "audit", "audit report", "bundle list", "bundle show", "bundle verify", "canary send",
-	"meter bill", "meter heartbeat", "meter measurements", "meter send", "meter simulate", "module run", "notice",
-	"ocmf import", "ocmf verify",
-	"receipt get", "receipt list", "receipt renew", "receipt report", "receipt show", "receipt verify",
+	"affected", "audit report", "bundle list", "meter measurements", "meter simulate", "ocmf import", "receipt get",
+	"receipt list", "receipt renew",
 }
 
 // plainCommands show no measured value and no sum of such values. Their purpose is not a verdict on a check.
@@ -62,7 +66,7 @@ func actions(c *cobra.Command) map[string]*cobra.Command {
 
 func TestEveryCommandHasDecidedOnStrict(t *testing.T) {
 	commands := actions(Tree())
-	decided := slices.Concat(judgingCommands, verdictCommands, plainCommands)
+	decided := slices.Concat(strictCommands, judgingCommands, verdictCommands, plainCommands)
 	for i, path := range decided {
 		if commands[path] == nil || slices.Contains(decided[:i], path) {
 			t.Errorf("%q is not a command, or is listed twice", path)
@@ -70,7 +74,7 @@ func TestEveryCommandHasDecidedOnStrict(t *testing.T) {
 	}
 	for _, path := range slices.Sorted(maps.Keys(commands)) {
 		if !slices.Contains(decided, path) {
-			t.Errorf("%q has not decided on --strict: add it to judgingCommands, verdictCommands or plainCommands", path)
+			t.Errorf("%q has not decided on --strict: add it to one of the lists above", path)
 		}
 		hasFlag := !commands[path].Flags().Lookup("strict").Hidden
 		if want := !slices.Contains(plainCommands, path); hasFlag != want && slices.Contains(decided, path) {
@@ -84,7 +88,8 @@ func TestStrictVariable(t *testing.T) {
 	app := new(base.App)
 	for path, c := range actions(newRoot(app)) {
 		offered := !slices.Contains(plainCommands, path)
-		for value, want := range map[string]bool{"": false, "0": false, "false": false, "1": true, "true": true} {
+		byDefault := slices.Contains(strictCommands, path)
+		for value, want := range map[string]bool{"": byDefault, "0": false, "false": false, "1": true, "true": true} {
 			app.Strict = false
 			t.Setenv(base.StrictVariable, value)
 			if err := app.ApplyEnvironment(c); err != nil || app.Strict != (want && offered) {
@@ -107,17 +112,17 @@ func TestStrictExitCodesOfFiles(t *testing.T) {
 	}
 	alone := write(t, filepath.Join(t.TempDir(), "alone"), content)
 	for _, test := range []struct {
-		file                        string
-		usual, unchallenged, strict int
+		file string
+		want int
 	}{
-		{data + "plain.bundle", 0, 0, 0},
-		{data + "plain.bundle.standing", 0, 0, 0}, // it has no raw vector, so nothing could be recomputed
-		{alone, 0, 2, 2},
-		{data + "refused.bundle", 0, 1, 1},
-		{data + "late.bundle", 0, 1, 1},
-		{data + "canary.bundle", 0, 1, 1},
-		{data + "doubted.bundle", 0, 1, 1},
-		{data + "corrected.bundle", 0, 1, 1},
+		{data + "plain.bundle", 0},
+		{data + "plain.bundle.standing", 0}, // it has no raw vector, so nothing could be recomputed
+		{alone, 2},
+		{data + "refused.bundle", 1},
+		{data + "late.bundle", 1},
+		{data + "canary.bundle", 1},
+		{data + "doubted.bundle", 1},
+		{data + "corrected.bundle", 1},
 	} {
 		for _, command := range []string{"receipt verify", "receipt report"} {
 			exits := func(want int, flags ...string) {
@@ -128,11 +133,11 @@ func TestStrictExitCodesOfFiles(t *testing.T) {
 				}
 			}
 			t.Setenv(base.StrictVariable, "")
-			exits(test.usual)
-			exits(test.unchallenged, "--require-unchallenged")
-			t.Setenv(base.StrictVariable, "1")
-			exits(test.strict)
-			exits(test.usual, "--strict=false")
+			exits(test.want)
+			exits(0, "--strict=false")
+			t.Setenv(base.StrictVariable, "0")
+			exits(0)
+			exits(test.want, "--strict")
 		}
 	}
 }

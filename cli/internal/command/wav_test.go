@@ -60,7 +60,7 @@ func TestWAVRecordingsFromTheTypeTestToItsRerun(t *testing.T) {
 		{run + "deep.bin", base.ExitFailed, "give --wide"},
 		{run + "deep.bin --wide", base.ExitOK, " 99 V"},
 		{"module run speed --parameter channel_spacing=2m --parameter channel_delay=5ms --recording loops.wav",
-			base.ExitOK, "sample period is only 1000 us"},
+			base.ExitRefuted, "sample period is only 1000 us"},
 		{"meter compare --module m.wasm lab" + against, base.ExitOK, "2 passed"},
 		{"module test m.wasm old --rate 10 --scale 1" + against, base.ExitOK, "a.wav are left out"},
 		{"module test m.wasm lab --rate 10" + against, base.ExitFailed, "states a rate of 20 Hz"},

@@ -25,10 +25,8 @@ type measurementsRun struct {
 	out    string
 	sum    []string
 
-	usable []measurements.Place // rows that the file shows as usable, until they are rechecked
-
-	unusable uint64 // rows that the file shows with a value that may not be used
-	result   base.Result
+	file   *measurements.File // nil without --out
+	result base.Result
 }
 
 // NewMeterMeasurements returns the command "lacre meter measurements".
@@ -56,15 +54,16 @@ The table shows only values that have an uncertainty. --csv and --json (one
 object per line) include all values. --out FILE appends to FILE, so you can
 rerun the same command after an interruption, or every night, without missing or
 duplicating a row. Samples that reached the ledger late are appended at the end.
+Earlier rows get today's assessment.
 
 --sum NAME totals a value over the period, such as the energy of each interval,
 and reports whether any measurement is missing. For a cumulative register, the
 total is the last reading minus the first.
 
 Exit code: 0 if all rows are verified; 1 if a row is refuted; 2 if no replica
-is recent (see --stale), or the trust bundle is too old to decide. With --strict,
-also 1 if a value may not be used, and 2 if that is unknown or a measurement may
-be missing. Refusals and canaries do not count.`,
+is recent (see --stale), or the trust bundle is too old to decide. With --sum or
+--strict, also 1 if a value may not be used, and 2 if that is unknown or a
+measurement may be missing. Refusals and canaries do not count.`,
 		Example: `  lacre meter measurements my-meter --from 2026-01-31 --until 2026-02-01
   lacre meter measurements my-meter --csv --out speeds.csv
   lacre meter measurements my-meter --json --follow
@@ -74,6 +73,9 @@ be missing. Refusals and canaries do not count.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			if (r.csv || a.JSON) && r.from == 0 && r.until == 0 {
 				a.NoEffect(c, "on CSV or JSON without --from or --until", "zone")
+			}
+			if len(r.sum) > 0 && !a.StrictGiven {
+				a.Strict = true
 			}
 			return runMeasurements(c.Context(), a, &r, args[0])
 		},
@@ -88,7 +90,7 @@ be missing. Refusals and canaries do not count.`,
 	f.BoolVar(&r.follow, "follow", false, "keep listing new measurements until interrupted")
 	f.StringVarP(&r.out, "out", "o", "", "`file` to append the rows to; needs --csv or --json")
 	base.ValuesVar(c, &r.sum, "sum", "`name` of a value to total instead of listing rows (repeatable)")
-	a.StrictFlag(c)
+	a.StrictOnRequest(c)
 	a.Summarising(c)
 	base.IgnoredWith(c, "csv", "details")
 	return c
@@ -123,12 +125,9 @@ func openOutput(a *base.App, r *measurementsRun, o *measurements.Options) (out m
 		if err != nil {
 			return nil, nil, err
 		}
-		if c, ok := file.Writer.(*measurements.CSV); ok {
-			c.Dropped = dropped
-		}
+		file.Dropped = dropped
 		o.Have = file.Have
-		r.usable = file.Usable
-		r.unusable = file.Unusable
+		r.file = file
 		return file, file.Close, nil
 	case a.JSON:
 		out = measurements.NewJSON(a.Out)
@@ -239,16 +238,8 @@ func (r *measurementsRun) writeRows(ctx context.Context, a *base.App, replica *r
 	if err := r.writeNewRows(ctx, reader, totals, out); err != nil {
 		return err
 	}
-	stale, err := reader.Recheck(ctx, r.usable)
-	if err != nil {
+	if err := r.updateEarlierRows(ctx, a, replica, reader); err != nil {
 		return err
-	}
-	a.SayStale(r.out, stale)
-	r.result.NoteFile(r.out, r.unusable, stale)
-	if a.Strict && len(r.usable) > 0 {
-		if err := r.result.NoteEquivocations(ctx, replica.View); err != nil {
-			return err
-		}
 	}
 	if !r.follow {
 		return reader.Conclude(ctx, totals)
@@ -269,6 +260,31 @@ func (r *measurementsRun) writeRows(ctx context.Context, a *base.App, replica *r
 		lost = err != nil
 	}
 	return out.Flush()
+}
+
+// updateEarlierRows gives the rows that the output file already had today's assessment.
+func (r *measurementsRun) updateEarlierRows(ctx context.Context, a *base.App, replica *renewedView,
+	reader *measurements.Reader) error {
+	if r.file == nil || len(r.file.Earlier) == 0 {
+		return nil
+	}
+	for row, err := range reader.Recheck(ctx, r.file.Earlier) {
+		if err != nil {
+			return err
+		}
+		r.noteRow(row)
+		if err := r.file.Write(row); err != nil {
+			return err
+		}
+	}
+	if err := r.file.Update(); err != nil {
+		return err
+	}
+	a.SayChanged(r.out, r.file.Changed)
+	if !a.Strict {
+		return nil
+	}
+	return r.result.NoteEquivocations(ctx, replica.View)
 }
 
 // writeLaterRows is like writeNewRows under a new view.

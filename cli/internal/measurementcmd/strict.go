@@ -66,6 +66,7 @@ func (r *measurementsRun) whyIncomplete(ctx context.Context, replica *renewedVie
 
 // noteBill adds a bill to the result. assessment is nil if nothing was billed.
 func (p *billPrinter) noteBill(meter string, complete bool, assessment *receipt.Assessment) {
+	p.result.Binding = true
 	subject := "the bill of " + meter
 	if !complete {
 		p.result.Incomplete = subject + " is incomplete"

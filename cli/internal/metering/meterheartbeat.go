@@ -26,8 +26,8 @@ meter's newest counter and clock quality. The SDK sends heartbeats automatically
 while the meter is idle. This command also sends any samples pending in the
 outbox. The ledger accepts one heartbeat every 10 seconds.
 
-With --strict, it first waits for the answers to those samples, and exits with 5
-if one is still pending or was refused.`,
+It first waits for the answers to those samples, and exits with 5 if one is still
+pending or was refused. With --strict=false, it does not wait.`,
 		Example: `  lacre meter heartbeat my-meter`,
 		Args:    base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {

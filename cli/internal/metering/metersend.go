@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/meter"
+	"github.com/lacre-metrology/lacre/meter/simulate"
 )
 
 // NewMeterSend returns the command "lacre meter send".
@@ -23,15 +24,14 @@ func NewMeterSend(a *base.App) *cobra.Command {
 	var r base.RecordingFlags
 	var beside Attached
 	var timeout time.Duration
-	var dryRun, yes bool
+	var dryRun, yes, again bool
 	c := a.Reading(&cobra.Command{
 		Use:   "send METER --recording FILE --rate HZ",
 		Short: "Sign recordings from files, send them, and wait for the receipts",
 		Long: `Signs recordings with the meter's key, sends them to a gateway, and prints each
 result. A recording is a text file with one column per channel or, for an
-interval meter, a table of intervals. Without --strict, the exit code is 0 even
-if the module refuses a sample or fails on it: the ledger records that too.
-If a recording was too long for a public module, the result gives both sizes.
+interval meter, a table of intervals. If a recording was too long for a public
+module, the result gives both sizes.
 
 ` + base.RecordingForms + `
 
@@ -58,9 +58,12 @@ directory, and needs no network. At a terminal, the command shows the same and
 asks before it signs, unless you give --yes.
 
 Each sample stays in the outbox until its receipt is verified. If there is no
-answer within --timeout, the next "lacre meter send" or "lacre meter simulate"
-sends the sample again.
+answer within --timeout, repeat the command: it delivers the pending sample, and
+does not sign its recording again. One of the last 1,000 recordings that is
+already recorded needs --again. This does not apply to a meter that measures
+without a pause.
 
+Exit code:
 ` + strictHelp,
 		Example: `  lacre meter send my-meter --recording meter/testdata/example.csv --rate 1000
   lacre meter send my-meter --recording a.csv --recording b.csv --rate 1000 --scale 5000 --json
@@ -101,10 +104,12 @@ sends the sample again.
 					return err
 				}
 			}
-			return SendBeside(c.Context(), a, &m, &beside, args[0], timeout, len(planned.vectors),
-				func(_ *meter.Registration, i int) (SentSample, [][]int16, error) {
-					return SentSample{Source: planned.sources[i]}, planned.vectors[i], nil
-				})
+			if hasIntervals(registered) || m.consecutive || simulate.NewPace(registered).IsJoined() {
+				a.NoEffect(c, "for a table of intervals, or a meter that measures without a pause", "again")
+			} else if err := m.screenRecordings(args[0], planned, again); err != nil {
+				return err
+			}
+			return m.send(c.Context(), a, &beside, args[0], timeout, planned)
 		},
 	})
 	m.Flags(c)
@@ -117,12 +122,13 @@ sends the sample again.
 		"begin each recording where the previous one ends, and send them in real time")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show how the files are understood, and sign nothing")
 	c.Flags().BoolVar(&yes, "yes", false, "sign a table of intervals without asking at a terminal")
+	c.Flags().BoolVar(&again, "again", false, "sign a recording even if this meter has already sent the same signal")
 	base.DurationVar(c.Flags(), &timeout, "timeout", time.Minute, "how long to wait for the receipts")
-	m.StrictFlag(a, c)
+	m.JudgeDelivery(a, a.StrictFlag(c))
 	a.Summarising(c)
 	base.IgnoredWith(c, "dry-run", "details", "timeout", "consecutive", "server", "spki", "as", "trust", "pin",
-		"evidence", "evidence-key", "media-type", "strict")
-	base.Rare(c, "consecutive", "yes", "timeout", "evidence", "evidence-key", "offset", "wide", "separator",
+		"evidence", "evidence-key", "media-type", "strict", "again")
+	base.Rare(c, "again", "consecutive", "yes", "timeout", "evidence", "evidence-key", "offset", "wide", "separator",
 		"whole", "time-column", "decimal-comma", "zone", "import-column", "export-column", "energy-unit", "energy",
 		"decimal-point", "thousands", "net", "add-columns", "times", "midnight", "date-order", "skip-estimates",
 		"meter-number", "renumbered", "ignore-column", "ignore-line", "empty-cells", "one-direction",
@@ -165,6 +171,52 @@ type sendPlan struct {
 	sources       []string  // one for each vector
 	previews      []preview // one for each file, or for all that are joined
 	journalLength int64     // when the plan was made
+
+	// tickets is nil, or has one element for each vector. It is zero unless an earlier run left the vector pending.
+	tickets       []meter.Ticket
+	sentBeforeErr error // names the recordings that are recorded already
+}
+
+// keepPending removes the vectors that have no ticket.
+func (p *sendPlan) keepPending() {
+	all := *p
+	*p = sendPlan{}
+	for i, ticket := range all.tickets {
+		if ticket.Counter != 0 {
+			p.vectors = append(p.vectors, all.vectors[i])
+			p.sources = append(p.sources, all.sources[i])
+			p.tickets = append(p.tickets, ticket)
+		}
+	}
+}
+
+// screenRecordings calls recordingStore.screen for a meter.
+func (m *MeterFlags) screenRecordings(id string, planned *sendPlan, again bool) error {
+	dir, err := m.At(id)
+	if err != nil {
+		return err
+	}
+	if m.recordings, err = readRecordings(dir); err != nil {
+		return err
+	}
+	return m.recordings.screen(planned, again)
+}
+
+// send signs and delivers what is planned.
+func (m *MeterFlags) send(ctx context.Context, a *base.App, beside *Attached, id string, timeout time.Duration,
+	planned *sendPlan) error {
+	if planned.sentBeforeErr != nil && len(planned.vectors) == 0 {
+		return planned.sentBeforeErr
+	}
+	err := SendBeside(ctx, a, m, beside, id, timeout, len(planned.vectors),
+		func(_ *meter.Registration, i int) (SentSample, [][]int16, error) {
+			one := SentSample{Source: planned.sources[i]}
+			if planned.tickets != nil {
+				one.ticket = planned.tickets[i]
+			}
+			return one, planned.vectors[i], nil
+		})
+	return errors.Join(err, planned.sentBeforeErr)
 }
 
 // planSending reads the raw vectors that a meter is to sign.

@@ -34,12 +34,14 @@ type SentSample struct {
 	Truth   *float64         `json:"truth,omitempty"`  // true first value, if it was simulated
 	Values  []approval.Value `json:"values,omitempty"` // absent after a refusal
 	Code    string           `json:"code,omitempty"`   // result code; empty if there is no receipt
+	Late    bool             `json:"late,omitempty"`   // it was recorded too late to have legal effect
 	Cause   string           `json:"cause,omitempty"`  // why a built-in module refused, or why a module failed
 	Receipt string           `json:"receipt,omitempty"`
 	Refused string           `json:"refused,omitempty"` // why the gateway refused it permanently
 	unit    string           // unit of Truth
 	digits  int              // decimal places of Truth
-	ticket  meter.Ticket     // returned when the sample was recorded
+	ticket  meter.Ticket     // returned when the sample was signed
+	resumed bool             // an earlier run signed it
 	failed  *failedInput     // nil unless the code is EXECUTION_FAILED
 }
 
@@ -105,11 +107,15 @@ func SendBeside(ctx context.Context, a *base.App, m *MeterFlags, beside *Attache
 		return err
 	}
 	defer func() { err = errors.Join(err, opened.Close()) }()
-	sent, err := m.record(ctx, opened, s, beside, timeout, n, next)
+	if err := m.recordings.intend(opened.Stats().NextCounter); err != nil {
+		return err
+	}
+	signed, err := m.record(ctx, opened, s, beside, timeout, n, next)
+	defer func() { err = errors.Join(err, m.recordings.confirm(newCounters(signed))) }()
 	if err != nil {
 		return deliverAfter(ctx, opened, err)
 	}
-	sent, refused, err := answers(ctx, opened, s, sent)
+	sent, refused, err := answers(ctx, opened, s, signed)
 	m.delivery.answered = sent
 	if err == nil {
 		err = opened.Flush(ctx) // samples left by earlier runs
@@ -140,7 +146,18 @@ func SendBeside(ctx context.Context, a *base.App, m *MeterFlags, beside *Attache
 	return err
 }
 
-// record puts n samples into the outbox, at the pace of the meter's instrument.
+// newCounters returns the counters of the samples that this run signed.
+func newCounters(samples []SentSample) (counters []uint64) {
+	for _, one := range samples {
+		if !one.resumed {
+			counters = append(counters, one.Counter)
+		}
+	}
+	return counters
+}
+
+// record puts n samples into the outbox, at the pace of the meter's instrument. It does not sign a sample for which
+// next returns a ticket. Even with an error, it returns the samples so far.
 func (m *MeterFlags) record(ctx context.Context, opened *meter.Meter, s *meter.Registration, beside *Attached,
 	timeout time.Duration, n int, next func(*meter.Registration, int) (SentSample, [][]int16, error)) ([]SentSample,
 	error) {
@@ -151,7 +168,7 @@ func (m *MeterFlags) record(ctx context.Context, opened *meter.Meter, s *meter.R
 	}
 	signed, err := m.journalOf(s)
 	if err != nil {
-		return nil, err
+		return sent, err
 	}
 	var release func() // nil unless heartbeats are held
 	defer func() {
@@ -160,20 +177,27 @@ func (m *MeterFlags) record(ctx context.Context, opened *meter.Meter, s *meter.R
 		}
 	}()
 	if err := m.numbers.save(); err != nil {
-		return nil, err
+		return sent, err
 	}
 	for i := range n {
 		one, channels, err := next(s, i)
 		if err != nil {
-			return nil, err
+			return sent, err
+		}
+		if one.ticket.Counter != 0 {
+			one.resumed = true
+			one.Counter = one.ticket.Counter
+			m.delivery.signed++
+			sent = append(sent, one)
+			continue
 		}
 		pieces, err := beside.seal(opened)
 		if err != nil {
-			return nil, err
+			return sent, err
 		}
 		if i == 0 {
 			if err := opened.AwaitBlock(ctx); err != nil {
-				return nil, m.unanswered(opened, timeout, err)
+				return sent, m.unanswered(opened, timeout, err)
 			}
 		}
 		if release == nil {
@@ -181,41 +205,41 @@ func (m *MeterFlags) record(ctx context.Context, opened *meter.Meter, s *meter.R
 		}
 		at, length := pace.Next(len(channels[0]))
 		if deadline, _ := ctx.Deadline(); length > 0 && deadline.Before(at.Add(length*time.Duration(n-i))) {
-			return nil, base.Usage("%d recordings of %s take longer than --timeout %s: this meter records them back to back, "+
+			return sent, base.Usage("%d recordings of %s take longer than --timeout %s: this meter records them back to back, "+
 				"in real time", n, notation.Duration(length), notation.Duration(timeout))
 		}
 		if err := pace.Wait(ctx); err != nil {
-			return nil, m.unanswered(opened, timeout, err)
+			return sent, m.unanswered(opened, timeout, err)
 		}
 		ticket, err := recordWithRoom(ctx, opened, meter.Capture{Channels: channels, Evidence: pieces, CapturedAt: at})
 		if signed != nil && i > 0 && errors.Is(err, context.DeadlineExceeded) {
-			return nil, remedy.With(fmt.Errorf("only %d of %d samples were signed within %s", i, n, timeout),
+			return sent, remedy.With(fmt.Errorf("only %d of %d samples were signed within %s", i, n, timeout),
 				"run the command again, which continues with the rest; --timeout sets how long it may take")
 		}
 		if err != nil {
-			return nil, m.unanswered(opened, timeout, err)
+			return sent, m.unanswered(opened, timeout, err)
 		}
 		m.delivery.signed++
 		if length == 0 { // otherwise the next recording has already begun
 			release()
 			release = nil
 		}
-		if err := signed.recorded(channels, ticket.Counter, at); err != nil {
-			return nil, err
-		}
 		one.Counter = ticket.Counter
-		one.Sample = ticket.Sample.String()
 		one.ticket = ticket
 		sent = append(sent, one)
+		if err := signed.recorded(channels, ticket.Counter, at); err != nil {
+			return sent, err
+		}
 	}
 	return sent, nil
 }
 
-// answers waits for the result of each sample. It returns the results received and the number of refusals among them.
-// The error explains a missing result.
+// answers waits for the result of each sample, and stores it in sent. It returns the results received and the number of
+// refusals among them. The error explains a missing result.
 func answers(ctx context.Context, opened *meter.Meter, s *meter.Registration, sent []SentSample) (came []SentSample,
 	refused int, err error) {
-	for _, one := range sent {
+	for i := range sent {
+		one := &sent[i]
 		if missing := one.wait(ctx, opened, s); missing != nil {
 			err = cmp.Or(err, missing)
 			continue
@@ -223,13 +247,14 @@ func answers(ctx context.Context, opened *meter.Meter, s *meter.Registration, se
 		if one.Refused != "" {
 			refused++
 		}
-		came = append(came, one)
+		came = append(came, *one)
 	}
 	return came, refused, err
 }
 
 // wait waits for the sample's result and stores it in s.
 func (s *SentSample) wait(ctx context.Context, m *meter.Meter, registered *meter.Registration) error {
+	s.Sample = s.ticket.Sample.String()
 	got, err := m.Wait(ctx, s.ticket)
 	if refusal, ok := errors.AsType[*meter.RefusedError](err); ok {
 		s.Refused = string(refusal.Refused.Reason) + ": " + refusal.Refused.Detail
@@ -248,7 +273,10 @@ func (s *SentSample) wait(ctx context.Context, m *meter.Meter, registered *meter
 	if schema == nil || registered.Module != r.Claim.Algorithm {
 		schema, _ = statement.BuiltIn(r.Claim.Algorithm)
 	}
-	s.Receipt, s.Code = got.Path, schema.CodeName(r.Result.Code)
+	code := schema.Judge(r.Result).Code
+	s.Receipt = got.Path
+	s.Code = schema.CodeName(code)
+	s.Late = r.Message.GetDisposition() == recordv1.Disposition_DISPOSITION_LATE
 	var parameters []int64 // unknown if the meter's module has changed
 	if registered.Module == r.Claim.Algorithm {
 		parameters = registered.Parameters
@@ -259,7 +287,7 @@ func (s *SentSample) wait(ctx context.Context, m *meter.Meter, registered *meter
 		s.failed = &failedInput{module: r.Claim.Algorithm, shape: diagnose.Shape{Parameters: len(schema.Parameters),
 			Channels: int(r.Sample.Channels), Samples: int(r.Sample.SamplesPerChannel)}}
 	}
-	if r.Result.Code != abi.CodeValid || schema == nil {
+	if code != abi.CodeValid || schema == nil {
 		return nil
 	}
 	s.Values = schema.Measured(r.Result)
@@ -274,6 +302,8 @@ func (s *SentSample) outcome() string {
 	switch {
 	case s.Refused != "":
 		return "refused by the gateway: " + s.Refused
+	case s.Late:
+		return "recorded too late to have legal effect"
 	case len(s.Values) > 0:
 		text := "measured " + s.Values[0].Quantity()
 		if u, ok := approval.Uncertainty(s.Values, s.Values[0]); ok {

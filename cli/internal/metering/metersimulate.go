@@ -38,7 +38,7 @@ intervals in each pass. It continues after its newest interval if enough time
 has passed; otherwise its last pass ends now. The signals follow the registered
 parameters, so a simulation cannot show that those are right.
 
-` + simulators() + "\n\n" + strictHelp,
+` + simulators() + "\n\nExit code with --strict:\n" + strictHelp,
 		Example: `  lacre meter simulate my-meter --passes 20
   lacre meter simulate my-meter --passes 5 --value 80 --fault saturation --severity 0.8 --seed 7`,
 		Args: base.Exactly(1),
@@ -94,7 +94,7 @@ parameters, so a simulation cannot show that those are right.
 	base.DurationVar(f, &timeout, "timeout", time.Minute, "how long to wait for the receipts")
 	base.OnlyWith(c, "fault", "severity")
 	base.Rare(c, "severity", "timeout", "evidence", "evidence-key")
-	m.StrictFlag(a, c)
+	m.JudgeDelivery(a, a.StrictOnRequest(c))
 	return a.Summarising(c)
 }
 

@@ -104,7 +104,7 @@ are missing or records are still waiting.`,
 	f.BoolVar(&o.renumbered, "renumbered", false,
 		"the records are of the same meter as the earlier ones, although they have another serial number")
 	base.Rare(c, "requeue", "forget", "state", "timeout", "meter-number", "renumbered")
-	a.StrictFlag(c)
+	a.StrictOnRequest(c)
 	return a.Summarising(c)
 }
 

@@ -30,7 +30,7 @@ type stationSimulation struct {
 	sessions, first, pages int64
 	stations               int
 	seed                   uint64
-	driver                 string
+	driver, label          string
 	curve                  *curve.Curve
 }
 
@@ -56,7 +56,7 @@ station.
 With --stations it writes the records of many stations into backend.log, as OCPP
 2.0.1 messages, and their keys into manufacturer.csv. Every second station sends
 its records without its key.`,
-		Example: `  lacre ocmf simulate records --sessions 5
+		Example: `  lacre ocmf simulate records --sessions 5 --label label.txt
   lacre ocmf simulate records --sessions 1 --page 6 --driver 04A2B6C1
   lacre ocmf simulate records --curve brainpoolP256r1 --pages 4
   lacre ocmf simulate fleet --stations 1000 --sessions 100 --driver 04A2B6C1`,
@@ -89,6 +89,12 @@ its records without its key.`,
 			if err != nil {
 				return err
 			}
+			if s.label != "" && s.stations == 0 {
+				key := fmt.Appendf(nil, "%X\n", sim.KeyOn(s.curve, sim.Station).Info())
+				if err := os.WriteFile(s.label, key, 0o600); err != nil {
+					return err
+				}
+			}
 			return a.Print(files, escape.Sprintf("%s\n", escape.Join(files, "\n")))
 		},
 	})
@@ -100,6 +106,8 @@ its records without its key.`,
 	f.Int64Var(&s.pages, "pages", 1, "records in each session")
 	f.IntVar(&s.stations, "stations", 0, "simulate this many stations, each with --sessions sessions")
 	f.StringVar(&curveName, "curve", curve.P256.Name, "`curve` of the station's key: "+curveNames())
+	f.StringVar(&s.label, "label", "", "`file` for the station's public key, as its label shows it")
+	base.IgnoredWith(c, "stations", "label")
 	return c
 }
 

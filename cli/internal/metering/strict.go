@@ -1,9 +1,10 @@
 package metering
 
-// This file decides the exit code of a command that signs samples, under --strict.
+// This file decides the exit code of a command that signs samples.
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -27,10 +28,10 @@ const (
 )
 
 // strictHelp ends the help of the commands that show the values of the samples that they sign.
-const strictHelp = `Exit code with --strict, which also asks a replica for the assessments: 0 all are
-recorded and usable; 1 all are recorded, but one is not usable; 2 all are
-recorded, but their use is unknown; 3 nothing was signed; 5 a sample is signed,
-but not known to be recorded. Repeat the command only after 3.`
+const strictHelp = `0 all are recorded in time, with a value; 1 all are recorded, but one has no
+value or is late; 3 nothing was signed; 5 a sample is signed, but not known to be
+recorded. If you give --strict, a replica must also assess the values: 1 then
+also means that one is not usable, and 2 that this is unknown.`
 
 // A delivery is how far SendBeside got.
 type delivery struct {
@@ -49,10 +50,23 @@ func (d *delivery) isRecorded() bool {
 	return len(d.answered) == d.planned
 }
 
-// StrictFlag adds --strict to a command that calls SendBeside for the meter in its first argument. The exit code then
-// also tells a script whether it may repeat the command.
-func (m *MeterFlags) StrictFlag(a *base.App, c *cobra.Command) {
-	a.StrictFlag(c)
+// whyUnusable returns why the receipts alone show that a sample has no value to use, or "".
+func (d *delivery) whyUnusable() string {
+	for _, one := range d.answered {
+		facts := receipt.Facts{Verdict: receipt.Verified, Late: one.Late}
+		if one.Code != schemaless.CodeName(abi.CodeValid) {
+			facts.Refusal = one.Code
+		}
+		if a := receipt.Assess(facts); a.Outcome != receipt.OutcomeUnknown { // a receipt shows no later statements
+			return sampleName(one.Counter) + ": " + a.Headline
+		}
+	}
+	return ""
+}
+
+// JudgeDelivery makes the exit code of a command show how far its samples got, unless --strict is off. The command has
+// that flag, and calls SendBeside for the meter in its first argument.
+func (m *MeterFlags) JudgeDelivery(a *base.App, c *cobra.Command) {
 	run := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) error {
 		err := run(c, args)
@@ -73,10 +87,15 @@ func (m *MeterFlags) judgeDelivery(ctx context.Context, a *base.App, id string, 
 		return runErr
 	}
 	if !d.isRecorded() {
-		err := remedy.With(fmt.Errorf("signed %d of %d, but not all are recorded: %w", d.signed, d.planned, runErr),
-			fmt.Sprintf(`do not sign these recordings again: "lacre meter outbox %s" shows their samples, and `+
-				`"lacre meter heartbeat %[1]s --strict" sends those that are pending`, id))
+		err := fmt.Errorf("signed %d of %d, but not all are recorded: %w", d.signed, d.planned, runErr)
+		if m.recordings == nil && !hasIntervals(m.current) { // otherwise a repetition signs nothing twice
+			err = remedy.With(err, fmt.Sprintf(`do not sign these recordings again: "lacre meter outbox %s" shows their `+
+				`samples, and "lacre meter heartbeat %[1]s" sends those that are pending`, id))
+		}
 		return &base.ExitError{Code: base.ExitUndelivered, Err: err}
+	}
+	if errors.Is(runErr, errSentBefore) {
+		return runErr
 	}
 	if runErr != nil { // it concerns something else, such as the samples of an earlier run
 		a.Say("warning: %v", runErr)
@@ -85,9 +104,11 @@ func (m *MeterFlags) judgeDelivery(ctx context.Context, a *base.App, id string, 
 		return nil
 	}
 
-	var result base.Result
-	if err := m.assessRecorded(ctx, id, &result); err != nil {
-		result.Incomplete = fmt.Sprintf("no replica gave the assessments: %v", err)
+	result := base.Result{Unusable: d.whyUnusable()}
+	if a.StrictGiven && result.Unusable == "" {
+		if err := m.assessRecorded(ctx, id, &result); err != nil {
+			result.Incomplete = fmt.Sprintf("no replica gave the assessments: %v", err)
+		}
 	}
 	verdict := a.Judge(&result, base.ExitOK)
 	if verdict != nil {
@@ -96,16 +117,11 @@ func (m *MeterFlags) judgeDelivery(ctx context.Context, a *base.App, id string, 
 	return verdict
 }
 
-// assessRecorded adds the assessment of each recorded sample to result. A receipt shows a refusal, but only a replica
-// knows the objections and the national table.
+// assessRecorded adds the assessment of each recorded sample to result. Only a replica knows the objections and the
+// national table.
 func (m *MeterFlags) assessRecorded(ctx context.Context, id string, result *base.Result) error {
 	var unread measurements.Counters
 	for _, one := range m.delivery.answered {
-		if one.Code != schemaless.CodeName(abi.CodeValid) {
-			refusal := receipt.Assess(receipt.Facts{Verdict: receipt.Verified, Refusal: one.Code})
-			result.Add(sampleName(one.Counter), &refusal)
-			return nil
-		}
 		unread = unread.With(measurements.Span{First: one.Counter, Last: one.Counter})
 	}
 

@@ -56,7 +56,7 @@ func summariseSent(answered []SentSample, signed int, runErr error) base.Summary
 func (s *SentSample) problem() string {
 	var text string
 	switch {
-	case s.Refused != "":
+	case s.Refused != "", s.Late:
 		return s.outcome()
 	case s.Code == schemaless.CodeName(abi.CodeValid):
 		return ""

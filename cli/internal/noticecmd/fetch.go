@@ -217,8 +217,8 @@ func (n *noticeDraft) checkComplete(ctx context.Context, a *receipt.Assessment) 
 	return nil
 }
 
-// tableObstacle returns why the national table leaves no value for a notice, or "" if the table is no obstacle.
-func (n *noticeDraft) tableObstacle(a *receipt.Assessment) string {
+// obstacle returns why error flags or the national table leave no value for a notice, or "" if neither does.
+func (n *noticeDraft) obstacle(a *receipt.Assessment) string {
 	var c *receipt.Considered
 	var prefix string
 	switch {
@@ -233,12 +233,14 @@ func (n *noticeDraft) tableObstacle(a *receipt.Assessment) string {
 
 	const reissue = `"lacre meter correct" and then use --reissue`
 	switch {
+	case slices.Contains(a.Caveats, receipt.CaveatStatusFlags):
+		return "the meter reported error flags"
 	case c.AbsentTable() != "":
 		return prefix + "the tolerance cannot be deducted: " + c.Why + `; if the meter should name another table (see ` +
 			`"lacre table list"), run ` + reissue
 	case slices.Contains(a.Caveats, receipt.CaveatTooUncertain):
 		return prefix + c.Why + "; if the meter's parameters overstate an uncertainty, run " + reissue
-	case a.Use == receipt.NoValue && !a.TableUnproven():
+	case slices.Contains(a.Caveats, receipt.CaveatToleranceUnknown) && !a.TableUnproven():
 		return prefix + "the tolerance cannot be deducted: " + c.Why
 	}
 	return ""

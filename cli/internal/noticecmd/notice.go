@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/evidencecmd"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/sitelink"
+	"github.com/lacre-metrology/lacre/internal/view"
 )
 
 // noticeRun holds the flags of "notice".
@@ -65,11 +65,11 @@ row has the assessment, the value to use and one of these statuses:
   ready      the measurement is verified and unchallenged: send the notice
   reissued   it is corrected, and the notice has the recalculated value, which is
              not endorsed; it replaces any earlier notice
-  withheld   it is contested, corrected, late, refused or a test signal, or its
-             tolerance cannot be deducted or is smaller than its uncertainty, or
-             its national table was not in force: no folder is written
-  withdrawn  like withheld, but an earlier run wrote a notice, whose folder is
-             renamed to NAME.withdrawn; it stays withdrawn in all later runs
+  withheld   it is contested, corrected, late, refused or a test signal, has
+             error flags, or its tolerance cannot be deducted or is smaller than
+             its uncertainty: no folder is written
+  withdrawn  like withheld, or a recovery dropped it, and an earlier run wrote a
+             notice, whose folder is renamed to NAME.withdrawn; that is final
   failed     it could not be verified, or the notice could not be completed
 
 A row that fails does not stop the others. Run the command again to resume, or to
@@ -84,8 +84,8 @@ where RECORD is the correction. The withdrawn notice keeps all its files.
 
 Exit code: 0 if every notice is ready or reissued, or was withdrawn with
 --withdraw. Otherwise the highest of: 1 if one is withheld, withdrawn or not
-genuine; 2 if one could not be checked; 3 if one failed for another reason.
-With --strict, 2 also if the result in a notice was not recomputed.`,
+genuine; 2 if one could not be checked or its result was not recomputed; 3 if
+one failed for another reason.`,
 		Example: `  lacre notice my-meter 41 --url https://radar.example --out notices
   lacre notice tickets.csv --url https://radar.example --out notices >index.csv
   lacre notice - --url https://radar.example --out notices --key authority.pem --purpose "batch 17" --json
@@ -114,7 +114,7 @@ With --strict, 2 also if the result in a notice was not recomputed.`,
 	r.reader.Register(f)
 	casefile.LanguageFlag(c, &r.language)
 	r.zone.Register(f, "for the times in the reports (default: this computer's)")
-	r.StaleFlag(c, 10*time.Minute)
+	r.StaleFlag(c, view.DefaultLimit)
 	a.StrictFlag(c)
 	base.Rare(c, "module", "timestamps", "authorities", "reader", "passphrase-file")
 	base.OnlyWith(c, "key", "reader", "passphrase-file")
@@ -266,7 +266,7 @@ func writeNotices(ctx context.Context, a *base.App, w *noticeWriter, list []list
 	if err != nil {
 		return err
 	}
-	var result base.Result // a row has its own exit code unless its notice may be sent
+	result := base.Result{Binding: true} // a row has its own exit code unless its notice may be sent
 	exit := base.ExitOK
 	counts := map[string]int{}
 	seen := map[string]int{} // line number, by folder name

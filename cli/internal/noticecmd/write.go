@@ -17,7 +17,9 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/casefile"
 	"github.com/lacre-metrology/lacre/cli/internal/evidencecmd"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
+	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/core/trust"
 	evidencev1 "github.com/lacre-metrology/lacre/gen/lacre/evidence/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
@@ -82,6 +84,16 @@ func (w *noticeWriter) decide(ctx context.Context, l listRow, row *indexRow) err
 		return folders.cancel()
 	}
 	n, err := w.fetch(ctx, l, folders)
+	if w.wasDropped(folders, n, err) {
+		if err := folders.withdrawExcept(""); err != nil {
+			return err
+		}
+		row.withhold(folders, "a recovery dropped this measurement from the ledger")
+		return nil
+	}
+	if reason.Of(err) == reason.NotFound && slices.ContainsFunc(folders.all(), noticeFolder.isIssued) {
+		return fmt.Errorf("%w, but it has a notice; if a recovery dropped it, use --withdraw", err)
+	}
 	if err != nil {
 		return err
 	}
@@ -93,7 +105,7 @@ func (w *noticeWriter) decide(ctx context.Context, l listRow, row *indexRow) err
 	}
 
 	var due noticeFolder // the only notice that the assessment allows, if any
-	obstacle := n.tableObstacle(&a)
+	obstacle := n.obstacle(&a)
 	switch {
 	case obstacle != "":
 	case a.Outcome == receipt.OutcomeCorrected:
@@ -129,6 +141,38 @@ func (w *noticeWriter) decide(ctx context.Context, l listRow, row *indexRow) err
 		row.withhold(folders, headline)
 	}
 	return nil
+}
+
+// wasDropped reports whether a recovery dropped the measurement of an earlier notice. n and fetchErr are the results
+// of fetch. A replica's word is not enough: the verified configurations must show that the notice's record lies beyond
+// the end of its signers' epoch.
+func (w *noticeWriter) wasDropped(folders noticeFolders, n *noticeDraft, fetchErr error) bool {
+	var today string // the code of the measurement that has the counter now
+	switch {
+	case reason.Of(fetchErr) == reason.NotFound:
+	case fetchErr == nil && n.checked.Verdict == receipt.Verified:
+		today = casefile.NoticeCode(n.checked.Receipt)
+	default:
+		return false
+	}
+	for _, path := range folders.copies(codeFile) {
+		if code, err := os.ReadFile(path); err == nil && strings.TrimSpace(string(code)) == today {
+			return false
+		}
+	}
+	for content := range folders.kept(bundleFile) {
+		c, report := receipt.Verifier{Trust: w.trust, TrustMayBeOld: true}.Bundle(content)
+		if c == nil || c.Receipt == nil || !report.BeyondEpoch() || casefile.NoticeCode(c.Receipt) == today {
+			continue
+		}
+		// The tree may have been dropped although the record is older. The signers' policy then still covers the record.
+		proof := c.Receipt.Proof
+		policy, err := w.trust.Policy(proof.Index + 1)
+		if err == nil && policy.Check(signature.Direct{}, proof.Certificate) != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // issue writes or refreshes a notice, and completes its row.

@@ -29,8 +29,8 @@ type affectedRun struct {
 	question       affected.Question
 	options        affected.Options
 
-	unusable uint64 // rows that the file shows with a value that may not be used
-	result   base.Result
+	changed []measurements.Change // the earlier rows of the output file that have got another assessment
+	result  base.Result
 }
 
 // NewAffected returns the command "lacre affected".
@@ -55,8 +55,8 @@ lines of METER,OWNER.
 
 --csv and --json (one object per line) include all values. --out appends to
 FILE, so you can repeat the command later, or after an interruption, to continue
-the list. Existing rows are never changed; the command reports those that have
-since been contested or corrected.
+the list. Existing rows get today's assessment, and the command reports those
+whose outcome or use has changed.
 
 --ledger is a replica's data directory, or HOST:PORT of a running replica. The
 default is the network's first responding replica.
@@ -91,7 +91,7 @@ meter has not been heard from since --until.`,
 	f.StringVar(&r.Owners, "owners", "", "CSV `file` of METER,OWNER")
 	f.BoolVar(&r.csv, "csv", false, "print CSV instead of text")
 	f.StringVarP(&r.out, "out", "o", "", "`file` to add the rows to, with --csv or --json")
-	a.StrictFlag(c)
+	a.StrictOnRequest(c)
 	a.Summarising(c)
 	base.IgnoredWith(c, "csv", "details")
 	base.Rare(c, "ledger", "owners", "parameters")
@@ -172,11 +172,10 @@ func runAffected(ctx context.Context, a *base.App, r *affectedRun) error {
 			strings.Join(total.Unowned[:min(n, 20)], ", "))
 	}
 	total.Zone = a.Zone.Given
-	a.SayStale(r.out, total.Stale)
+	a.SayChanged(r.out, r.changed)
 	if err := r.printTotal(a, total); err != nil {
 		return err
 	}
-	r.result.NoteFile(r.out, r.unusable, total.Stale)
 	switch {
 	case !total.Complete:
 		return a.Judge(&r.result, base.ExitUndecidable)
@@ -222,7 +221,7 @@ func listAffected(ctx context.Context, a *base.App, r *affectedRun, scope *affec
 			return nil, err
 		}
 		out, done = file, file.Close
-		r.unusable = file.Unusable
+		defer func() { r.changed = file.Changed }()
 	case a.JSON:
 		out = measurements.NewJSON(a.Out)
 	case r.csv:

@@ -24,6 +24,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/netdir"
+	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
 // canaryPrepare is the command line of `canary prepare`.
@@ -33,6 +34,7 @@ type canaryPrepare struct {
 	vectors                      int
 	seed                         uint64
 	recording                    base.RecordingFlags
+	answers                      statements.Answered
 }
 
 func newCanaryPrepare(a *base.App) *cobra.Command {
@@ -48,7 +50,11 @@ test.
 
 Endorsers see the signals and could recognise simulated noise. To make the test
 indistinguishable from real traffic, use recordings from the meter itself
-(--recording).`,
+(--recording).
+
+Until the reveal, a bill counts a test signal like a real measurement. Unless the
+module is speed, you must therefore state that no customer is billed by the
+meter: answer the question, or give --not-billed.`,
 		Example: `  lacre canary prepare my-meter --id test-7 --passes 20 --out secret.json --draft commitment.json
   lacre canary prepare my-meter --id test-8 --recording a.csv --rate 1000 --out secret.json --draft commitment.json
   lacre statement sign commitment.json --key notified-body.pem --out commitment.dsse
@@ -71,9 +77,10 @@ indistinguishable from real traffic, use recordings from the meter itself
 		"rows per second of the recordings, in Hz")
 	f.StringVarP(&p.out, "out", "o", "", "`file` for the secret signals and results")
 	f.StringVar(&p.draft, "draft", "", "`file` for the draft of the commitment")
+	p.answers.NotBilledFlag(f)
 	base.IgnoredWith(c, "recording", "passes", "seed")
 	base.OnlyWith(c, "recording", statements.FormatFlags()...)
-	base.RareExcept(c, "id", "out", "draft", "passes", "recording", "rate", "notified-body", "network",
+	base.RareExcept(c, "id", "out", "draft", "passes", "recording", "rate", "notified-body", "not-billed", "network",
 		"json")
 	return c
 }
@@ -136,6 +143,13 @@ func (p *canaryPrepare) prepare(ctx context.Context, a *base.App, meterID string
 	module, err := p.moduleOf(life.Meter, meterID)
 	if err != nil {
 		return nil, err
+	}
+	if of, _ := instrument.ByModule(digest.Plain(module)); of == nil || of.Name != "speed" {
+		err := p.answers.Ask(a, statement.Question{Answer: drafting.NotBilled, About: record.SubjectMeter(meterID),
+			Text: "a bill counts its test signals until they are revealed, so no customer may be billed by this meter"})
+		if err != nil {
+			return nil, err
+		}
 	}
 	conditions, err := canary.ConditionsOf(life.Snapshot, life.Meter, meterID, next, module, time.Now())
 	if err != nil {

@@ -36,8 +36,8 @@ evidence like that of a recent measurement in number, type and size, or of the
 size of the file in --evidence. Its content is never a picture, but an encrypted
 mark that makes "lacre notice --key" withhold the notice.
 
-Exit code with --strict: 0 all signals are recorded; 3 none was signed; 5 one is
-signed, but not known to be recorded.`,
+Exit code: 0 all signals are recorded; 3 none was signed; 5 one is signed,
+but not known to be recorded.`,
 		Example: `  lacre canary send my-meter --secret secret.json
   lacre canary send my-meter --secret secret.json --every 20s --evidence-key HEX --timeout 1h`,
 		Args: base.Exactly(1),
@@ -92,7 +92,7 @@ signed, but not known to be recorded.`,
 	c.Flags().StringVar(&secret, "secret", "", "secret `file` that \"lacre canary prepare\" wrote")
 	base.DurationVar(c.Flags(), &every, "every", 0, "mean time between two signals (default: none)")
 	base.DurationVar(c.Flags(), &timeout, "timeout", time.Minute, "how long to send, and to wait for the receipts")
-	m.StrictFlag(a, c)
+	m.JudgeDelivery(a, a.StrictFlag(c))
 	return c
 }
 

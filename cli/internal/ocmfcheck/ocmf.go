@@ -33,14 +33,14 @@ func NewOCMFVerify(a *base.App) *cobra.Command {
 supported, and no network is needed. For each session whose pages are all
 present, the command also prints the energy delivered.
 
-A key included with a record proves only that the holder of that key signed it.
-Compare it with the key on the station's label, or pass the label's key with
---public-key.
+Give the key on the station's label with --public-key. A forger can include a key
+in a record too, so a record that is checked only against its own key is
+undecidable.
 
-Exit code: 0 if genuine; 1 if not genuine; 2 if undecidable. With --strict,
-also 1 if a session has no energy value, and 2 if a session lacks a page.`,
-		Example: `  lacre ocmf verify record.xml
-  lacre ocmf verify record.txt --public-key 3059301306072A8648CE3D02...
+Exit code: 0 if genuine; 1 if not genuine, or a session has no energy value; 2
+if undecidable, or a session lacks a page. With --strict=false, only the
+signatures count, even under the record's own key.`,
+		Example: `  lacre ocmf verify record.xml --public-key 3059301306072A8648CE3D02...
   lacre ocmf verify record.txt --public-key station.pem --json`,
 		Args: base.Exactly(1),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -56,7 +56,11 @@ also 1 if a session has no energy value, and 2 if a session lacks a page.`,
 			if err := printReport(a, report); err != nil {
 				return err
 			}
-			return a.Judge(resultOf(report), base.ExitOf(report.Verdict))
+			verdict := report.Verdict
+			if !a.Strict && public == nil {
+				verdict = charging.VerifySignatures(records, nil).Verdict
+			}
+			return a.Judge(resultOf(report), base.ExitOf(verdict))
 		},
 	})
 	chargingKeyFlag(c, &key)
@@ -111,7 +115,7 @@ func toneOf(report *charging.Report) screen.Tone {
 
 func chargingKeyFlag(c *cobra.Command, key *string) {
 	c.Flags().StringVar(key, "public-key", "",
-		"the station's public `key`, or a file containing it (default: the key included with the record)")
+		"the station's public `key`, or a file containing it; without it, a record is at best undecidable")
 }
 
 // chargingKey parses text as a public key or the name of a key file. It returns nil if text is empty.

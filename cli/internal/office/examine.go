@@ -405,9 +405,13 @@ func (v *result) addMeasurement(row *measurements.Row) {
 		measured = value(row.Measured[0].Text, row.Measured[0].Unit)
 	}
 	why := append([]string{a.Refusal}, row.Against...)
-	if slices.Contains(a.Caveats, receipt.CaveatTooUncertain) {
-		why = append(why, receipt.CaveatTooUncertain.Text())
+	for _, caveat := range []receipt.Caveat{receipt.CaveatStatusFlags, receipt.CaveatTooUncertain,
+		receipt.CaveatToleranceUnknown} {
+		if slices.Contains(a.Caveats, caveat) {
+			why = append(why, caveat.Text())
+			break
+		}
 	}
-	v.add(string(a.Outcome), strings.Join(why, "\n"), row.Meter,
-		strconv.FormatUint(row.Counter, 10), notation.Second(row.CapturedAtUnixNano), measured, value(c.Considered, c.Unit))
+	v.add(string(measurements.CountedAs(a)), strings.Join(why, "\n"), row.Meter, strconv.FormatUint(row.Counter, 10),
+		notation.Second(row.CapturedAtUnixNano), measured, value(cmp.Or(c.Considered, c.NotToBeUsed), c.Unit))
 }

@@ -71,7 +71,7 @@ func verifyBill(ctx context.Context, a *base.App, file receiptcheck.File, o rece
 	}
 
 	if todayErr != nil {
-		return base.Undecided(ctx, fmt.Errorf("the bill's status today is unknown: %w", todayErr))
+		return r.today.unknown(ctx, "the bill's status today is unknown", todayErr)
 	}
 	lacksDays := withDays && bill.ZoneDifference != nil // the output says why
 	code := base.ExitUndecidable
@@ -88,7 +88,7 @@ func verifyBill(ctx context.Context, a *base.App, file receiptcheck.File, o rece
 
 // resultOfBill returns what decides whether the amounts of a bill file may be used.
 func resultOfBill(bill *billfile.Verified) *base.Result {
-	result := new(base.Result)
+	result := &base.Result{Binding: true}
 	why := "the bill file is " + string(bill.Outcome)
 	switch bill.Outcome {
 	case billfile.Forged, billfile.Contested:

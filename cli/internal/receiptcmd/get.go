@@ -85,7 +85,7 @@ is set.`,
 	c.Flags().StringVarP(&out, "out", "o", "", "`file` to write (default: stdout)")
 	c.Flags().StringVar(&witnessedAt, "witnessed", "",
 		"`URL` or file of a checkpoint cosigned by witnesses; also writes FILE.witnessed")
-	a.StrictFlag(c)
+	a.StrictOnRequest(c)
 	base.OnlyWith(c, "json", "strict")
 	return c
 }

@@ -65,7 +65,7 @@ With --strict, 0 also means that the value may be used today.`,
 	base.TimestampsFlag(c.Flags(), &r.timestamps)
 	r.zone.Register(c.Flags(), "for the outcome's date (default: this computer's)")
 	base.IgnoredWith(c, "json", "zone")
-	return a.StrictFlag(c)
+	return a.StrictOnRequest(c)
 }
 
 // renewOutput is what "receipt renew --json" prints.

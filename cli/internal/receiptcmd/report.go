@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/audit/receiptpage"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/casefile"
+	"github.com/lacre-metrology/lacre/core/digest"
 )
 
 func newReceiptReport(a *base.App) *cobra.Command {
@@ -34,7 +35,7 @@ written even if the file is refuted.
 With --zip, the command writes a case file instead: one ZIP archive with the
 bundle, the files beside it, the module, the report and instructions.
 
-Exit code: 0 if verified; 1 if refuted; 2 if undecidable.`,
+` + exitHelp,
 		Example: `  lacre receipt report bundle --trust trust --lang pt-BR --zone America/Sao_Paulo --out report.html
   lacre receipt report bundle --trust trust --zip --out case.zip
   lacre receipt report receipt.tlog --trust trust --today --out report.html`,
@@ -48,7 +49,7 @@ Exit code: 0 if verified; 1 if refuted; 2 if undecidable.`,
 			case !pack && strings.EqualFold(filepath.Ext(out), ".zip"):
 				a.Say("warning: %s will be an HTML page; give --zip for a case file", out)
 			}
-			r.warnOfUnusedNetwork(a, c)
+			r.decideToday(a, c)
 			file, o, err := r.open(args[0])
 			if err != nil {
 				return err
@@ -58,10 +59,16 @@ Exit code: 0 if verified; 1 if refuted; 2 if undecidable.`,
 				return err
 			}
 			render := casefile.RenderReport
+			reported := x.checked
 			if pack {
 				render = reportCase
 			}
-			page, err := render(x.checked, receiptpage.Examination{File: args[0], Module: r.module, Trust: x.trust,
+			if pack && r.today.ask { // the case file shows only what its files prove, but the exit code is today's
+				if reported, err = verifyInSandbox(c.Context(), file, withModuleOf(x.checked, o)); err != nil {
+					return err
+				}
+			}
+			page, err := render(reported, receiptpage.Examination{File: args[0], Module: r.module, Trust: x.trust,
 				Authorities: r.authorities, Retirements: r.retirements, Zone: r.zone.Display(), Language: language})
 			if err != nil {
 				return err
@@ -84,6 +91,14 @@ Exit code: 0 if verified; 1 if refuted; 2 if undecidable.`,
 	c.Flags().StringVarP(&out, "out", "o", "", "`file` to write (default: stdout)")
 	c.Flags().BoolVar(&pack, "zip", false, "write a case file, which has the report and all the evidence")
 	return c
+}
+
+// withModuleOf returns o with the module that recomputed a bundle, if there is one.
+func withModuleOf(checked *receiptfile.Verified, o receiptfile.Options) receiptfile.Options {
+	if module := casefile.ModuleOf(checked); module != nil && checked.Bundle {
+		o.Module = func(digest.Digest) ([]byte, error) { return module, nil }
+	}
+	return o
 }
 
 // reportCase is like casefile.RenderReport but returns a case file. The report in it describes the entry "bundle".

@@ -97,7 +97,7 @@ func (x *examination) headline(zone *time.Location) string {
 	assessment := x.Assessment
 	assessment.Problem = "" // addSteps lists it
 	headline := assessment.HeadlineIn(zone)
-	if assessment.Outcome == receipt.OutcomeUnchallenged { // this headline ends with the day
+	if assessment.Use == receipt.CertifiedValue { // this headline ends with the day
 		headline += ", " + formatTime(assessment.AsOf, zone, clockLayout)
 	}
 	return headline
@@ -114,11 +114,8 @@ func (x *examination) value() string {
 	if a.Show == receipt.RecalculatedValue {
 		text += ", recalculated here and not endorsed"
 	}
-	switch {
-	case a.Use == receipt.NoValue:
+	if a.Use == receipt.NoValue {
 		return "not to be used: " + text
-	case a.Applies(receipt.OutcomeUnknown):
-		return text + "; it may have been corrected or contested since"
 	}
 	return text
 }
@@ -149,7 +146,7 @@ func (x *examination) addMeasurement(s *base.Summary, zone *time.Location) {
 
 // addScope adds how far the verdict reaches.
 func (x *examination) addScope(s *base.Summary, zone *time.Location) {
-	if x.Assessment.Outcome != receipt.OutcomeUnchallenged {
+	if x.Assessment.Use != receipt.CertifiedValue {
 		s.Add("As of", formatTime(x.Assessment.AsOf, zone, timeLayout))
 	}
 	if x.Today != nil {

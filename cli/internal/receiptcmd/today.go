@@ -22,21 +22,30 @@ import (
 // todayFlags hold --today and the replica to ask.
 type todayFlags struct {
 	base.Target
-	ask bool
+	ask     bool
+	implied bool // ask is set although the user did not give --today
 }
 
 func (t *todayFlags) flags(c *cobra.Command) {
 	c.Flags().BoolVar(&t.ask, "today", false,
-		"also ask a replica for later statements, and to prove that today's ledger has the record")
+		"ask a replica for later statements, and to prove that today's ledger has the record (default: if a network or "+
+			"a replica is named)")
 	t.Flags(c)
 	c.Flag("network").Usage = "network `directory`, for its trust bundle and for --today (default: $" +
 		base.NetworkVariable + ")"
 	t.staleFlag(c)
-	base.OnlyWith(c, "today", "server", "as", "timeout", "stale")
 }
 
 func (t *todayFlags) staleFlag(c *cobra.Command) {
 	t.StaleFlag(c, 10*time.Minute)
+}
+
+// unknown returns the exit status of a command that got no answer about today's ledger.
+func (t *todayFlags) unknown(ctx context.Context, what string, cause error) error {
+	if t.implied {
+		what += " (--today=false checks only the files)"
+	}
+	return base.Undecided(ctx, fmt.Errorf("%s: %w", what, cause))
 }
 
 // verifyInSandbox verifies file, and recomputes its result if the module is available.

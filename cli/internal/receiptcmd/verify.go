@@ -49,34 +49,45 @@ func (r *receiptRun) flags(a *base.App, c *cobra.Command) {
 	c.Flags().StringVar(&r.retirements, "retirements", "",
 		"the network's retirements `file`, with which a time stamp can settle replaced signers")
 	r.zone.Register(c.Flags(), "for the outcome's date and the report's times (default: this computer's)")
-	c.Flags().BoolVar(&a.RequireUnchallenged, "require-unchallenged", false,
-		"exit with 1 unless the outcome is unchallenged, or with 2 if it is unknown")
 	a.StrictFlag(c)
 	base.Rare(c, "approval", "retirements")
 }
 
-// warnOfUnusedNetwork warns if --network supplies neither the replicas nor the trust bundle.
-func (r *receiptRun) warnOfUnusedNetwork(a *base.App, c *cobra.Command) {
-	if !r.today.ask && r.trust.File != "" {
-		a.NoEffect(c, "with --trust and without --today", "network")
+// decideToday asks the ledger by default if the user has named a network or a replica, and warns of flags that have no
+// effect otherwise.
+func (r *receiptRun) decideToday(a *base.App, c *cobra.Command) {
+	given := c.Flags().Changed
+	if !given("today") {
+		fromVariable := r.today.Dir != "" && !given("trust")
+		r.today.ask = given("network") || given("server") || fromVariable
+		r.today.implied = r.today.ask
+	}
+	if r.today.ask {
+		return
+	}
+	a.NoEffect(c, "without --today", "server", "as", "timeout", "stale")
+	if r.trust.File != "" {
+		a.NoEffect(c, "with --trust and --today=false", "network")
 	}
 }
+
+// exitHelp ends the help of the commands that verify a file.
+const exitHelp = `Exit code: 0 if the value may be used; 1 if the record is refuted, or its value
+must not be used; 2 if that is unknown, or a bundle's result was not recomputed.
+With --strict=false, the code only shows whether the record is genuine.`
 
 func newReceiptVerify(a *base.App) *cobra.Command {
 	var r receiptRun
 	c := a.Reading(&cobra.Command{
 		Use:   "verify FILE",
-		Short: "Verify a receipt, a bundle, a case file or a bill file, offline",
-		Long: `Verifies a receipt (C2SP tlog-proof) or a bundle step by step, using only the
-file and the trust bundle. A receipt proves that the measurement is certified. A
-bundle also proves that endorsers signed its result and, together with the
-module, that the module computes that result. Give --module only if the module
-is neither in the bundle nor built into this program.
+		Short: "Verify a receipt, a bundle, a case file or a bill file",
+		Long: `Verifies a receipt (C2SP tlog-proof) or a bundle step by step. A receipt proves
+that the measurement is certified. A bundle also proves that endorsers signed
+its result and, together with the module, that the module computes that result.
+Give --module only if the module is neither in the bundle nor built in.
 
 The first line of output states whether the value may be used and, if not, why.
-The verdict and the exit code only indicate whether the record is genuine,
-unless you give --strict or --require-unchallenged. At a terminal, the checks
-that passed are only counted; --details lists them.
+At a terminal, the checks that passed are only counted; --details lists them.
 
 Without --trust or LACRE_TRUST, the trust bundle is that of the directory that
 --network or LACRE_NETWORK names. No other directory is trusted by default.
@@ -84,10 +95,13 @@ Without --trust or LACRE_TRUST, the trust bundle is that of the directory that
 Later statements are read from FILE.standing, and FILE.register proves that none
 is missing. FILE.table proves a corrected national table. "lacre receipt get"
 and "lacre bundle get" write these files beside FILE; keep them together, or in
-a case file (a ZIP archive). With --today, a replica must also prove that
-today's ledger has the record, and supplies the newest statements and the table.
-A public module that a bundle lacks is then fetched from the endorsers. Without
---today, no connection is opened.
+a case file (a ZIP archive). Without them, the outcome is unknown.
+
+With --today, a replica must also prove that today's ledger has the record, and
+supplies the newest statements and the table. A public module that a bundle
+lacks is then fetched from the endorsers. --today is the default with --network
+or --server, or with LACRE_NETWORK and no --trust. Otherwise, or with
+--today=false, no connection is opened.
 
 If the keys that signed FILE have been replaced, the outcome is unknown until
 --today or "lacre receipt renew" settles it. Only an up-to-date trust bundle
@@ -99,19 +113,17 @@ the period and of each tariff period. It exits with 0 only if that bill is
 complete and unchallenged. With --today, it also examines the meter's later
 counters, if the caller may read them.
 
-Exit code: 0 if verified; 1 if refuted; 2 if undecidable, for example because
-the trust bundle may be older than the certificate, no replica proved --today,
-or a program changed the file's line endings.`,
+` + exitHelp,
 		Example: `  lacre receipt verify receipt.tlog --trust trust
   lacre receipt verify bundle --trust trust --module scale.wasm
   lacre receipt verify bill.zip --trust trust
   lacre receipt verify case.zip --trust trust --authorities authorities.pem
   lacre receipt verify bundle --trust trust --pin DIGEST --json
-  lacre receipt verify bundle --trust trust --today --server ledger.example:7401 --spki HEX`,
+  lacre receipt verify bundle --trust trust --server ledger.example:7401 --spki HEX`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			r.brief = a.Brief()
-			r.warnOfUnusedNetwork(a, c)
+			r.decideToday(a, c)
 			return runVerify(c.Context(), a, args[0], &r, true)
 		},
 	})
@@ -124,7 +136,7 @@ func newReceiptShow(a *base.App) *cobra.Command {
 	var r receiptRun
 	c := a.Reading(&cobra.Command{
 		Use:   "show FILE",
-		Short: "Verify a measurement offline and show all its details",
+		Short: "Verify a measurement and show all its details",
 		Long: `Verifies a bundle like "lacre receipt verify", and shows the details that a
 court or an expert needs: the measured value, the considered value or the reason
 why there is none, and the status of the module, meter and certificate at the
@@ -135,13 +147,13 @@ replica. See docs/reference/receipts.md for the meaning of each field.
 
 For a bill file, the command also lists the energy of each day.
 
-Exit code: 0 if verified; 1 if refuted; 2 if undecidable.`,
+` + exitHelp,
 		Example: `  lacre receipt show bundle --trust trust
   lacre receipt show bundle --trust trust --json
   lacre receipt show bundle --trust trust --today`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			r.warnOfUnusedNetwork(a, c)
+			r.decideToday(a, c)
 			return runVerify(c.Context(), a, args[0], &r, false)
 		},
 	})
@@ -386,8 +398,7 @@ func (x *examination) sayHints(a *base.App) {
 // exit returns the exit status for the verdict.
 func (x *examination) exit(ctx context.Context, a *base.App) error {
 	if x.todayErr != nil {
-		return base.Undecided(ctx, fmt.Errorf("the receipt is verified, but its status today is unknown: %w",
-			x.todayErr))
+		return x.run.today.unknown(ctx, "the receipt is verified, but its status today is unknown", x.todayErr)
 	}
 	result := resultOf(x.checked)
 	result.Offline = !x.run.today.ask

@@ -17,7 +17,7 @@ import (
 )
 
 // Answered holds the flags that answer confirmation questions in advance.
-type Answered struct{ oddDates, oddDelay, sharedCertificate, unseen, carryDoubts bool }
+type Answered struct{ oddDates, oddDelay, sharedCertificate, unseen, carryDoubts, notBilled bool }
 
 // Flags declares the flags that answer questions in advance.
 func (q *Answered) Flags(f *pflag.FlagSet) {
@@ -40,9 +40,20 @@ func (q *Answered) CarryFlag(f *pflag.FlagSet) {
 		"keep a doubt about the old parameters in force, even if the change affects the values")
 }
 
+// NotBilledFlag declares the flag with which an examiner states that a meter's measurements reach no bill.
+func (q *Answered) NotBilledFlag(f *pflag.FlagSet) {
+	f.BoolVar(&q.notBilled, string(drafting.NotBilled), false,
+		"state that no customer is billed by this meter; every module but speed needs it")
+}
+
+// Ask asks the questions that the flags have not answered.
+func (q *Answered) Ask(a *base.App, questions ...statement.Question) error {
+	return terminal{a, *q}.Ask(questions)
+}
+
 func (q *Answered) given(a statement.Answer) bool {
 	return map[statement.Answer]bool{statement.OddDates: q.oddDates, statement.SharedCertificate: q.sharedCertificate,
-		statement.Unseen: q.unseen, drafting.OddDelay: q.oddDelay}[a]
+		statement.Unseen: q.unseen, drafting.OddDelay: q.oddDelay, drafting.NotBilled: q.notBilled}[a]
 }
 
 // Limits on the number of questions, and of warnings of each kind, that are shown. The rest are only counted.

@@ -175,8 +175,8 @@ func TestB6_ABillFileOutlivesItsSigners(t *testing.T) {
 		// A renewal does not fetch later statements, so it warns of them.
 		span := &recordv1.CaptureSpan{FromUnixNano: year(2026).UnixNano(), UntilUnixNano: year(2027).UnixNano()}
 		h.Accept(h.Sign(h.Doubt(record.SubjectMeter("m-1"), span), statetest.Body()))
-		w.ask(2, h, verify+" --today", "Contested")
-		w.ask(1, h, verify+" --today --require-unchallenged", "Contested")
+		w.ask(2, h, verify+" --strict=false", "Contested")
+		w.ask(1, h, verify, "Contested")
 		w.renew(0, h, "@bill.zip", "the file lacks later statements")
 
 		// The retired keys sign the real tree again, to hide that doubt behind today's date.
@@ -220,6 +220,6 @@ func TestABillFileIsNotConfirmedAcrossAnUnexplainedGap(t *testing.T) {
 		// The gap does not hide an objection.
 		span := &recordv1.CaptureSpan{FromUnixNano: year(2026).UnixNano(), UntilUnixNano: year(2027).UnixNano()}
 		h.Accept(h.Sign(h.Doubt(record.SubjectMeter("m-1"), span), statetest.Body()))
-		w.ask(1, replica, verify+" --require-unchallenged", "Contested")
+		w.ask(1, replica, verify, "Contested")
 	})
 }

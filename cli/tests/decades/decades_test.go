@@ -120,7 +120,7 @@ func twentyYears(t *testing.T) {
 	w.write("broken-2029.pem", slices.Concat([]byte("until 2029-01-01\n"), w.read("all.pem")))
 	w.write("broken-2031.pem", slices.Concat([]byte("until 2031-01-01\n"), w.read("all.pem")))
 	w.write("cut.zip", w.read("2026.zip")[:1000])
-	w.expect(0, "verify @2046.zip --trust @newest.trust --authorities @all.pem --require-unchallenged --zone UTC",
+	w.expect(0, "verify @2046.zip --trust @newest.trust --authorities @all.pem --zone UTC",
 		"72 km/h", "This record existed by 1 January 2026, 06:00:01 UTC, according to RSA authority (no legal effect).")
 	for _, v := range []vector{
 		{Name: "renewed after twenty years", File: "2046.zip", Authorities: "all.pem", Signers: settled, ExistedBy: existed},

@@ -292,7 +292,7 @@ type vector struct {
 }
 
 // verify runs "lacre receipt verify" offline, and returns the vector with the actual results. It checks the exit codes
-// with and without --require-unchallenged.
+// with and without --strict.
 func (w *world) verify(v vector) vector {
 	w.t.Helper()
 	line := fmt.Sprintf("verify @%s --trust @%s", v.File, v.Trust)
@@ -304,7 +304,7 @@ func (w *world) verify(v vector) vector {
 	}
 	got := vector{Name: v.Name, File: v.File, Trust: v.Trust, Authorities: v.Authorities, Retirements: v.Retirements,
 		Now: time.Now().UTC(), Verdict: "none"}
-	code, stdout, stderr := w.receipt(line + " --json")
+	code, stdout, stderr := w.receipt(line + " --json --strict=false")
 	if strings.Contains(stdout, `"kind": "unknown"`) && code == base.ExitUndecidable {
 		return got
 	}
@@ -324,10 +324,10 @@ func (w *world) verify(v vector) vector {
 		got.Signers = step.Verdict.String()
 	}
 	if got.Signers == unsettled {
-		w.expect(2, line+" --require-unchallenged", "Not confirmed: the keys that signed this record have been "+
+		w.expect(2, line, "Not confirmed: the keys that signed this record have been "+
 			"replaced.\nNote: Anyone who obtained the retired keys", "lacre receipt renew")
 	} else {
-		w.expect(0, line+" --require-unchallenged", "Genuine, and unchallenged")
+		w.expect(0, line, "Genuine, and unchallenged")
 	}
 	return got
 }

@@ -91,7 +91,7 @@ func answerOf(a *receipt.Assessment, s *receipt.Summary) answer {
 		got.objections = append(got.objections, fmt.Sprint(o.ID, "@", o.Record))
 	}
 	for _, c := range a.Caveats {
-		if c == "periodUnknown" || c == receipt.CaveatRegistrationCorrected {
+		if c == "periodUnknown" || c == receipt.CaveatRegistrationCorrected || c == receipt.CaveatStatusFlags {
 			got.caveats = append(got.caveats, string(c))
 		}
 	}
@@ -104,6 +104,12 @@ func answerOf(a *receipt.Assessment, s *receipt.Summary) answer {
 	}
 	if s.Standing != nil && s.Standing.CorrectedSite != "" {
 		got.site = strings.TrimSuffix(s.Standing.CorrectedSite, ", lane 1")
+	}
+	if s.Considered.Considered != "" && a.Use != receipt.CertifiedValue {
+		got.use += ", but considered is " + s.Considered.Considered
+	}
+	if r := s.Recalculated; r != nil && r.Considered.Considered != "" && a.Use != receipt.RecalculatedValue {
+		got.use += ", but the recalculated considered is " + r.Considered.Considered
 	}
 	switch a.Use {
 	case receipt.CertifiedValue:
@@ -182,7 +188,7 @@ func (w *world) describe(m *measurement) (*receipt.Assessment, *receipt.Summary)
 		w.TB.Fatalf("record %d has no standing: %v", m.index, err)
 	}
 	s.Recalculated = receipt.Verifier{Runner: w}.Recalculate(c, c.Lives)
-	a := receipt.Assess(receipt.FactsOf(&receipt.Report{Verdict: receipt.Verified}, &s))
+	a := s.Assess(&receipt.Report{Verdict: receipt.Verified})
 	return &a, &s
 }
 

@@ -17,7 +17,7 @@ var (
 	usual    = []string{"unchallenged", "use certified", "use none"}
 	frequent = []string{
 		"contested", "corrected", "refused", "late", "use recalculated", "periodUnknown", "registrationCorrected",
-		"parametersCorrected", "meterKeyCompromised", "meterSealBroken", "wrong signers", "a wrong time",
+		"statusFlags", "parametersCorrected", "meterKeyCompromised", "meterSealBroken", "wrong signers", "a wrong time",
 		"ALGORITHM_NOT_IN_FORCE", "METER_NOT_IN_SERVICE", "OUT_OF_VERIFICATION",
 	}
 	rare = slices.Concat(slices.Sorted(maps.Keys(flaws)), slices.Compact(slices.Sorted(maps.Values(reasons))), []string{

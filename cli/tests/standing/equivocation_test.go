@@ -230,7 +230,8 @@ func TestS3_ACloneOrAnOldImageGetsNoFinesUntilItHasANewKey(t *testing.T) {
 	s.collide(image)
 	during := s.pass(m, 2)
 	s.wantMarks(c, ask, ".x.x")
-	s.agree("outdated rows of an export", nil, s.export()[m.ID], []string{"1"})
+	s.export()
+	s.agree("contested rows of the updated file", nil, strings.Count(string(s.read("m-1.csv")), ",contested,none,"), 2)
 	s.wantShown("its measurements are contested", "signed counter 2 twice", "for the notified body to doubt",
 		"a re-verification with a new key")
 	meterPage, table := s.officePages()

@@ -34,10 +34,10 @@ func forks(t *testing.T) (honest, forger *served) {
 	return honest, forger
 }
 
-// today runs "receipt verify --today --require-unchallenged", and returns the exit code and the outcome.
+// today runs "receipt verify --today", and returns the exit code and the outcome.
 func (s *served) today(file string) []any {
 	var out strings.Builder
-	code := command.Main([]string{"receipt", "verify", file, "--today", "--require-unchallenged", "--json", "--trust",
+	code := command.Main([]string{"receipt", "verify", file, "--today", "--json", "--trust",
 		s.path("trust"), "--stale", anyAge, "--server", s.endpoint.Address, "--spki", s.endpoint.SPKI}, nil, &out,
 		io.Discard)
 	var got verdict

@@ -347,6 +347,7 @@ func (g *generator) measure(m *meter) {
 	if g.IntN(4) == 0 {
 		r.flaw = g.pick(slices.Sorted(maps.Keys(flaws)))
 	}
+	r.flagged = (m.Counter+uint64(at/minute))%11 == 0
 	if g.wait(max(0, r.period.until-g.now()) / minute); r.period != (span{}) {
 		g.times = append(g.times, r.period.from, r.period.from+minute, r.period.until)
 	}

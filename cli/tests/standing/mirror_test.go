@@ -97,6 +97,7 @@ func (s *served) startMirror() *job {
 	for _, m := range regexp.MustCompile("(?s)<!-- query: (\\w+) -->\n```sql\n(.*?)```").FindAllSubmatch(manual, -1) {
 		j.recipes[string(m[1])] = string(m[2])
 	}
+	j.recipes["poll"] = strings.ReplaceAll(j.recipes["poll"], "age_seconds >= 600", "FALSE") // the world is in the past
 	j.catchUp()
 	j.do(j.recipes["setup"])
 	for site, kmh := range limits {
@@ -184,8 +185,15 @@ func (j *job) check() {
 		j.agree("whether the mirror calls the result invalid", m,
 			j.column("SELECT refusal IS 'INVALID_RESULT' FROM measurements WHERE record = ?", m.index)[0] == "1",
 			m.certified().defect() != "")
-		if want.outcome == "refused" || want.outcome == "unchallenged" && want.use == "none" {
-			got := j.column("SELECT considered FROM measurements WHERE record = ? AND considered NOTNULL", m.index)
+		listed := want.listed()
+		for _, view := range []string{"measurements", j.instrument.Name + "_measurements", "measurement_values"} {
+			for _, got := range j.column("SELECT outcome || ' ' || use FROM "+view+" WHERE record = ?", m.index) {
+				j.agree("the view "+view, m, got, listed.outcome+" "+listed.use)
+			}
+		}
+		if listed.use == "none" {
+			got := j.column("SELECT 1 FROM measurements WHERE record = ? AND (considered NOTNULL OR considered_text NOTNULL)",
+				m.index)
 			j.agree("the considered value", m, got, []string{})
 		}
 		if want.outcome == "unchallenged" {

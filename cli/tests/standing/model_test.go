@@ -8,6 +8,8 @@
 // Properties:
 //
 //   - Every command, file, view and page gives the model's assessment (rule S12).
+//   - On each of them, the field that a hurried user reads and the default exit code give a value if and only if the
+//     model calls it usable.
 //   - A subset of a measurement's files gives the answer as of its date, or names a missing file.
 //   - The ledger accepts the same statements and measurements as the model.
 //   - From record version 6, a hostile body can only add doubts.
@@ -113,6 +115,7 @@ type measurement struct {
 	period     span  // empty if the measurement covers only its capture time
 	unusable   bool  // it has a period, but its times cannot be relied on
 	late       bool
+	flagged    bool // the meter reported errors
 	parameters *statement
 	run        func(values []int64) output // returns the module's result with the given parameters
 }
@@ -344,7 +347,7 @@ func (h history) rightParameters(m *measurement) (right *statement, corrections 
 type answer struct {
 	outcome    string
 	objections []string // REASON@RECORD, sorted
-	caveats    []string // those that depend on statements or on the period, sorted
+	caveats    []string // those that depend on statements, on the period or on error flags, sorted
 	use        string   // none, certified or recalculated
 	value      int64    // the value to use, or 0
 	considered int64    // 0 if there is none
@@ -362,6 +365,19 @@ func (a answer) withoutValue() answer {
 
 // judge returns the answer about a measurement. tabled reports whether the national table applies to its meter.
 func (h history) judge(m *measurement, tabled bool) answer {
+	a := h.judgeAsSound(m, tabled)
+	if !m.flagged {
+		return a
+	}
+	// No court fines or bills by an instrument that called itself faulty.
+	faulty := a.withoutValue()
+	faulty.uncertain = a.uncertain
+	faulty.caveats = append(a.caveats, "statusFlags")
+	return faulty
+}
+
+// judgeAsSound is like judge, but ignores the meter's error flags.
+func (h history) judgeAsSound(m *measurement, tabled bool) answer {
 	a := answer{use: "none", site: m.parameters.site}
 	object := func(reason string, s *statement) {
 		a.objections = append(a.objections, fmt.Sprint(reason, "@", s.index))

@@ -200,7 +200,22 @@ func (s *served) runPython(files []string, flags ...string) []finding {
 			s.TB.Fatalf("verify.py %s: %v, %v\n%s", file, err, exit, &said)
 		}
 	}
-	s.must(exit)
+	wantExit := 0
+	for _, found := range slices.Backward(findings) { // the first file that is not usable decides
+		recomputable := slices.ContainsFunc(found.Steps, func(step struct{ Name, Verdict string }) bool {
+			return step.Name == receipt.StepRawVector && step.Verdict == "verified"
+		})
+		recomputed := slices.Contains(found.Steps, struct{ Name, Verdict string }{receipt.StepReExecution, "verified"})
+		switch a := found.Assessment; {
+		case a.Outcome == receipt.OutcomeUnknown:
+			wantExit = 2
+		case a.Use != receipt.CertifiedValue:
+			wantExit = 1
+		case recomputable && !recomputed:
+			wantExit = 2
+		}
+	}
+	s.agree("the exit code of verify.py", nil, cmd.ProcessState.ExitCode(), wantExit)
 	return findings
 }
 
@@ -216,7 +231,6 @@ func (f *finding) result() result {
 	if len(f.Value.Measured) > 0 {
 		r.value = f.Value.Measured[0]
 		r.considered = number(f.Value.Considered.String())
-		r.hasTolerance = f.Value.Considered != ""
 	}
 	return r
 }

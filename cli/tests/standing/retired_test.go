@@ -178,14 +178,14 @@ func TestB6_OldRecordsStayUnchallengedAfterAllKeysAreReplaced(t *testing.T) {
 	must(err)
 	writeWitnessed(dir, proof.Certificate, must)
 	for _, c := range [][2]string{
-		{"receipt verify @/old --trust @/newest", "Not confirmed"},
-		{"receipt verify @/old --trust @/newest --today --require-unchallenged", "newest keys certify"},
+		{"receipt verify @/old --trust @/newest --strict=false", "Not confirmed"},
+		{"receipt verify @/old --trust @/newest --today", "newest keys certify"},
 		{"receipt renew @/old --trust @/newest", "renewed"},
-		{"receipt verify @/old --trust @/newest", "newest keys certify"},
+		{"receipt verify @/old --trust @/newest --strict=false", "newest keys certify"},
 		{"receipt get " + name + " 1 --out @/receipt", ""},
-		{"receipt verify @/receipt --trust @/newest --require-unchallenged", "verified"},
+		{"receipt verify @/receipt --trust @/newest", "verified"},
 		{"bundle get " + name + " 1 --out @/bundle", ""},
-		{"receipt verify @/bundle --trust @/newest --require-unchallenged", "verified"},
+		{"receipt verify @/bundle --trust @/newest", "verified"},
 		{"meter measurements " + name + " --trust @/newest", "unchallenged"},
 		{"audit --trust @/newest", "verified"},
 		{"affected --meter " + name + " --trust @/newest", "complete:"},

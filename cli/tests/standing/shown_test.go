@@ -186,7 +186,7 @@ func TestNoSurfaceUsesANonsensicalResult(t *testing.T) {
 }
 
 // Earlier releases exported these results as usable, and showed no uncertainty that needs a conversion.
-func TestAnExportWarnsOfTheNonsenseInAnEarlierFile(t *testing.T) {
+func TestAnExportReplacesTheNonsenseInAnEarlierFile(t *testing.T) {
 	testtier.Integration(t)
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	exploreNonsense(t, func(s *served) func(bool) {
@@ -205,6 +205,8 @@ func TestAnExportWarnsOfTheNonsenseInAnEarlierFile(t *testing.T) {
 				}
 				s.agree("outdated rows in "+format, nil, warned, want)
 			}
+			s.checkRows("an earlier JSON file", s.measurements, s.jsonRows(s.read("earlier.json")))
+			s.checkRows("an earlier CSV file", s.measurements, s.csvRows(s.read("earlier.csv")))
 		}
 	})
 }
@@ -213,6 +215,7 @@ func TestAnExportWarnsOfTheNonsenseInAnEarlierFile(t *testing.T) {
 func (s *served) earlierJSON() (file []byte) {
 	for _, row := range each[measurements.Row](s, "meter measurements m-1") {
 		row.Refused = false
+		row.Assessment.Outcome = receipt.OutcomeUnchallenged
 		row.Assessment.Use = receipt.CertifiedValue
 		row.Considered = receipt.Considered{Considered: "113.000", PermissibleError: "7"}
 		if len(row.Measured) == 2 && row.Measured[1].Unit == volume.Unit {
@@ -233,14 +236,17 @@ func (s *served) earlierCSV() []byte {
 	header := rows[0]
 	for i, m := range s.measurements {
 		row := rows[1+i]
-		for name, cell := range map[string]string{"result": "VALID", "use": "certified", "considered": "113.000",
-			"considered_of": "volume (L)", "permissible_error": "7"} {
+		for name, cell := range map[string]string{"result": "VALID", "assessment": "unchallenged", "use": "certified",
+			"considered": "113.000", "considered_of": "volume (L)", "permissible_error": "7"} {
 			row[slices.Index(header, name)] = cell
 		}
 		o := m.certified()
 		for j, f := range o.fields {
 			row[slices.Index(header, "volume (L)")+j] = receipt.Decimal(o.numbers[j], f.Scale)
 		}
+	}
+	for i, row := range rows {
+		rows[i] = row[:slices.Index(header, "not_to_be_used")]
 	}
 	var file strings.Builder
 	s.must(csv.NewWriter(&file).WriteAll(rows))

@@ -1,7 +1,7 @@
 package standing
 
 // This file checks that less evidence never gives another value. It verifies every subset of a measurement's files.
-// The result must be the model's answer as of the evidence's date, or else name a file that is missing.
+// The result must be the model's answer as of the evidence's date, or else give no value and name a missing file.
 
 import (
 	"cmp"
@@ -29,9 +29,8 @@ const noTable = "none"
 type edition struct {
 	*measurement
 	files map[string][]byte // by kind: receipt, bundle, or the suffix of a companion file
-	// The model's answers at that time: with all statements, with all files, and if nothing had been stated since
-	// the measurement.
-	then, offline, certified answer
+	// The model's answers at that time: with all statements, and with all files.
+	then, offline answer
 }
 
 // A selection is a receipt or a bundle with some of its companion files.
@@ -55,8 +54,6 @@ type result struct {
 	answer
 	unknown bool
 	missing []string
-	// hasTolerance is set if there is a considered value. That is 0 for a value below the permissible error.
-	hasTolerance bool
 }
 
 // offline is like want for a verifier that has all files and no replica. Without a register, files can prove only the
@@ -81,8 +78,7 @@ func (s *served) offline(m *measurement) answer {
 
 // fetchEdition collects whatever files the commands write for a measurement.
 func (s *served) fetchEdition(m *measurement) *edition {
-	e := &edition{measurement: m, files: map[string][]byte{}, then: s.want(m), offline: s.offline(m),
-		certified: s.upTo(m.index).judge(m, s.tabled())}
+	e := &edition{measurement: m, files: map[string][]byte{}, then: s.want(m), offline: s.offline(m)}
 	dir, err := os.MkdirTemp(s.dir, "edition")
 	s.must(err)
 	s.lacre("trust update")
@@ -132,14 +128,7 @@ func (s *served) subsetsOf(editions []*edition) (all []*selection) {
 }
 
 func resultOf(a *receipt.Assessment, s *receipt.Summary) result {
-	r := result{answer: answerOf(a, s), unknown: a.Applies(receipt.OutcomeUnknown), missing: a.Missing}
-	switch {
-	case s != nil && a.Use == receipt.CertifiedValue:
-		r.hasTolerance = s.Considered.Considered != ""
-	case s != nil && a.Use == receipt.RecalculatedValue:
-		r.hasTolerance = s.Recalculated.Considered.Considered != ""
-	}
-	return r
+	return result{answer: answerOf(a, s), unknown: a.Applies(receipt.OutcomeUnknown), missing: a.Missing}
 }
 
 // agreeExactly requires the wanted answer. Only a bundle has the raw vector that a recalculation needs.
@@ -165,14 +154,7 @@ func (s *served) agreeOffline(verifier string, f *selection, got result) {
 		s.agreeExactly(verifier, f, got, f.then)
 		return
 	}
-	if got.use != "none" {
-		// The answer is labelled as unknown. Its value was right once, and has a tolerance if one applies by now.
-		sameValue := func(a answer) bool { return got.value == a.value && got.considered == a.considered }
-		if f.certified.use != "none" && f.then.use != "none" {
-			s.agree(what+"; the value was right", f.measurement, sameValue(f.certified) || sameValue(f.then), true)
-		}
-		s.agree(what+"; the tolerance is lost", f.measurement, !got.hasTolerance && f.then.considered != 0, false)
-	}
+	s.agree(what+"; an unknown outcome has a use", f.measurement, got.use, "none")
 	s.agree(what+"; a missing file is named", f.measurement, len(got.missing) > 0, true)
 }
 
@@ -401,7 +383,6 @@ func TestAnUnfitTableLeavesOnlyTheMeasuredValue(t *testing.T) {
 		t.Errorf("want a row without a tolerance and a usable sum, got\n%s%s", row, sum)
 	}
 	s.lacre("receipt get m-1 1 --out @/receipt")
-	strict := []string{"receipt", "verify", s.path("receipt"), "--trust", s.path("trust"), "--require-unchallenged"}
-	s.agree("the exit code", nil, command.Main(strict, strings.NewReader(""), io.Discard, io.Discard),
-		base.ExitUndecidable)
+	verify := []string{"receipt", "verify", s.path("receipt"), "--trust", s.path("trust")}
+	s.agree("the exit code", nil, command.Main(verify, strings.NewReader(""), io.Discard, io.Discard), base.ExitRefuted)
 }

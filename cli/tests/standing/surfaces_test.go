@@ -61,8 +61,8 @@ func (s *served) watch() func(last bool) {
 		}
 		job.check()
 		s.lacre("trust update")
-		for _, check := range []func(){s.checkCore, s.checkFiles, s.checkLists, s.checkNotices, s.checkBills,
-			s.checkReport, s.checkSite, s.checkMeters, s.checkOffice, s.checkDays} {
+		for _, check := range []func(){s.checkCore, s.checkFiles, s.checkLists, s.checkObvious, s.checkNotices,
+			s.checkBills, s.checkReport, s.checkSite, s.checkMeters, s.checkOffice, s.checkDays} {
 			check()
 		}
 	}
@@ -77,7 +77,8 @@ var (
 	commandTreeMu sync.Mutex // Find changes the commands' flag sets
 )
 
-// withAnyAge adds --stale to a command line that is about the present.
+// withAnyAge adds --stale to a command line that is about the present. A command that verifies a file asks the replica
+// only with --today.
 func withAnyAge(words []string) []string {
 	commandTreeMu.Lock()
 	defer commandTreeMu.Unlock()
@@ -87,13 +88,20 @@ func withAnyAge(words []string) []string {
 	}
 	asksReplica := c.Flags().Lookup("today") == nil || slices.Contains(words, "--today")
 	if !asksReplica {
-		return words
+		return append(words, "--today=false")
 	}
 	return append(words, "--stale", anyAge)
 }
 
 // lacre runs a command against the replica, and returns its output. In the command, @ stands for the directory.
 func (s *served) lacre(format string, args ...any) (stdout, stderr string) {
+	s.TB.Helper()
+	_, stdout, stderr = s.exit(format, args...)
+	return stdout, stderr
+}
+
+// exit is like lacre, and also returns the exit code.
+func (s *served) exit(format string, args ...any) (code int, stdout, stderr string) {
 	s.TB.Helper()
 	line := strings.ReplaceAll(fmt.Sprintf(format, args...), "@", s.dir)
 	if !strings.Contains(line, " get ") && !strings.Contains(line, "--network-id") {
@@ -102,10 +110,10 @@ func (s *served) lacre(format string, args ...any) (stdout, stderr string) {
 	line += s.moduleFlag(line)
 	var out, said strings.Builder
 	words := append(strings.Fields(line), "--server", s.endpoint.Address, "--spki", s.endpoint.SPKI)
-	if code := command.Main(withAnyAge(words), strings.NewReader(""), &out, &said); code > base.ExitUndecidable {
+	if code = command.Main(withAnyAge(words), strings.NewReader(""), &out, &said); code > base.ExitUndecidable {
 		s.TB.Fatalf("lacre %s: exit code %d: %s", line, code, said.String())
 	}
-	return out.String(), said.String()
+	return code, out.String(), said.String()
 }
 
 // each runs a command with --json, and returns the values that it prints.
@@ -194,23 +202,20 @@ func (s *served) checkFiles() {
 	}
 }
 
-// export appends each meter's measurements to a file, as a nightly job does. It returns the counters that the
-// command warns about.
-func (s *served) export() map[string][]string {
-	stale := map[string][]string{}
+// export updates files of all measurements, as a nightly job does.
+func (s *served) export() {
 	s.lacre("trust update")
 	for _, m := range s.measuring() {
-		_, said := s.lacre("meter measurements %s --json --out @/%[1]s.json", m.ID)
-		for _, found := range regexp.MustCompile(`\((\d+) in all\)`).FindAllStringSubmatch(said, -1) {
-			stale[m.ID] = append(stale[m.ID], found[1])
-		}
+		s.lacre("meter measurements %s --json --out @/%[1]s.json", m.ID)
+		s.lacre("meter measurements %s --csv --out @/%[1]s.csv", m.ID)
 	}
-	return stale
+	if len(s.measurements) > 0 {
+		s.lacre("affected --module %s --csv --out @/affected.csv", s.instrument.Name)
+	}
 }
 
 // checkLists compares "meter measurements", "affected" and the replica's own list.
 func (s *served) checkLists() {
-	stale := s.export()
 	for _, meter := range s.measuring() {
 		rows, own := each[measurements.Row](s, "meter measurements %s", meter.ID), s.of(meter.ID)
 		values, err := s.client.ListMeasuredValues(s.ctx, &ledgerv1.ListMeasuredValuesRequest{MeterId: meter.ID})
@@ -222,19 +227,6 @@ func (s *served) checkLists() {
 			s.agree("ListMeasuredValues", m, values.GetMeasurements()[i].GetAgainst(), rows[i].Against)
 		}
 		s.checkTotal(meter.ID)
-		var warned, outdated int64
-		for _, n := range stale[meter.ID] {
-			warned += number(n)
-		}
-		for line := range bytes.Lines(s.read(meter.ID + ".json")) {
-			var row measurements.Row
-			s.must(json.Unmarshal(line, &row))
-			m := own[slices.IndexFunc(own, func(m *measurement) bool { return m.counter == row.Counter })]
-			if row.Assessment.Use == receipt.CertifiedValue && s.want(m).use != "certified" {
-				outdated++
-			}
-		}
-		s.agree("rows of an earlier export that are outdated", nil, warned, outdated)
 	}
 	type row struct {
 		Assessment *receipt.Assessment
@@ -280,6 +272,11 @@ type bill struct {
 	Registers  []struct{ Difference string }
 	Assessment receipt.Assessment
 	Against    []string
+	Complete   bool
+	Missing    []struct {
+		FirstCounter, LastCounter uint64
+		Why                       string
+	}
 	Challenged []struct {
 		FirstCounter, LastCounter uint64
 		Outcome                   string
@@ -321,6 +318,7 @@ func (s *served) checkBills() {
 			s.agree("the bill of "+meter.ID, nil, []any{b.Assessment.Outcome, len(b.Against) > 0},
 				[]any{worst, worst != "unchallenged"})
 			s.agree("the energy in the bill of "+meter.ID, nil, got, energy)
+			s.checkFlagsOnBill(&b)
 		}
 	}
 }
@@ -334,7 +332,7 @@ func (s *served) checkReport() {
 		}
 		for _, m := range s.measurements {
 			if m.recorded >= from {
-				want[s.want(m).outcome]++
+				want[s.want(m).counted()]++
 			}
 		}
 		if from <= s.now() {
@@ -485,7 +483,8 @@ func (s *served) checkOffice() {
 		string(regexp.MustCompile(`class="brand" href="([^"]+)"`).FindSubmatch(entry)[1])
 	form, err := s.call(http.MethodGet, home+"form/suspend", "", nil)
 	s.must(err)
-	terms := map[string]string{"No objection": "unchallenged", "Test signal": "canary"}
+	terms := map[string]string{"No objection": "unchallenged", "Test signal": "canary",
+		"No value to use": "noValueToUse"}
 	for _, meter := range s.measuring() {
 		var body bytes.Buffer
 		fields := multipart.NewWriter(&body)
@@ -499,7 +498,7 @@ func (s *served) checkOffice() {
 			got = append(got, cmp.Or(terms[string(row[1])], strings.ToLower(string(row[1]))))
 		}
 		for _, m := range s.of(meter.ID) {
-			want = append(want, s.want(m).outcome)
+			want = append(want, s.want(m).counted())
 		}
 		s.agree("the office's list for "+meter.ID, nil, got, want)
 	}

@@ -85,6 +85,7 @@ type recording struct {
 	raw      []byte
 	period   span
 	unusable bool
+	flagged  bool   // the meter reports errors
 	flaw     string // the key in flaws of a submission to try before the sound one
 }
 
@@ -508,6 +509,9 @@ func (w *world) capture(m *meter, r *recording, at int64) *signed {
 		h.CapturedAtUnixNano, h.KnownHeight, h.KnownBlock = at, known.Height, known.Header
 		h.Channels, h.SamplesPerChannel = uint32(len(r.channels)), uint32(len(r.channels[0]))
 		h.SampleRateMillihertz, h.RawDigest = w.rateOf(w.parametersAt(m.ID, at)), sample.DigestRaw(r.raw)
+		if r.flagged {
+			h.StatusFlags = 1 << (m.Counter % 32)
+		}
 	})
 	c.Raw = r.raw
 	return &signed{c, r}
@@ -534,7 +538,7 @@ func (w *world) parametersAt(id string, at int64) *statement {
 func (w *world) deliver(s *signed) *measurement {
 	h := s.Sample
 	m := &measurement{signal: signal{h.MeterID, h.Counter, h.RawDigest}, captured: h.CapturedAtUnixNano,
-		period: s.period, unusable: s.unusable, late: w.now()-h.CapturedAtUnixNano > lateness,
+		period: s.period, unusable: s.unusable, flagged: s.flagged, late: w.now()-h.CapturedAtUnixNano > lateness,
 		parameters: w.parametersAt(h.MeterID, h.CapturedAtUnixNano)}
 	m.run = func(values []int64) output {
 		encoded, _ := w.run(w.input(s.recording, h.SampleRateMillihertz, values))
@@ -554,6 +558,9 @@ func (w *world) deliver(s *signed) *measurement {
 		m.counter, m.raw[:2], moment(m.captured))
 	if m.period != (span{}) {
 		line += ", " + m.period.String()
+	}
+	if m.flagged {
+		line += ", with error flags"
 	}
 	if w.instrument.Name == generated {
 		for set := range int64(slots) {

@@ -270,15 +270,13 @@ func (r *ledgerReader) measurement(row *measurements.Row, t *terms) measurement 
 			fit.Shape{Channels: int(header.Channels), Samples: int(header.SamplesPerChannel),
 				RateMillihertz: header.SampleRateMillihertz}, t.contents.Parameters.Values))
 	case a.Use != receipt.CertifiedValue:
-		m.kind, m.cause = string(a.Outcome), strings.Join(append([]string{a.Headline}, row.Against...), "; ")
+		m.kind = string(measurements.CountedAs(&a))
+		m.cause = strings.Join(append([]string{a.Headline}, row.Against...), "; ")
 		if a.Show == receipt.CertifiedValue && m.value != nil {
 			m.cause += " (Certified value, not to be used: " + withUnit(exact(m.value), r.field.Unit) + ".)"
 		}
 	case m.value == nil:
 		m.kind, m.cause = Refused, fmt.Sprintf("its module gives no %s in %s", r.field.Name, r.field.Unit)
-	case a.Outcome != receipt.OutcomeUnchallenged:
-		r.report.Reservations = appendNew(r.report.Reservations, "The replica did not prove all later statements, so "+
-			"measurements may have been contested.")
 	}
 	return m
 }

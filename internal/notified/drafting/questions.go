@@ -29,6 +29,9 @@ import (
 // in the wrong unit and then biases every value, but slow filters can cause it too.
 const OddDelay statement.Answer = "odd-delay"
 
+// NotBilled states that no customer is billed by a meter, so that a canary test cannot reach a bill.
+const NotBilled statement.Answer = "not-billed"
+
 // questions returns the likely mistakes in statements.
 func (d *Desk) questions(b batch.Batch, known *batch.Known) ([]statement.Question, error) {
 	questions, err := b.Questions(known, time.Now(), d.NoCertificate)

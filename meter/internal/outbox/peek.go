@@ -3,6 +3,8 @@ package outbox
 import (
 	"errors"
 	"io/fs"
+
+	"github.com/lacre-metrology/lacre/core/sample"
 )
 
 // Peeked summarises an outbox that another process may be changing. Its fields are not read atomically.
@@ -35,6 +37,34 @@ func Peek(files Files) (Peeked, error) {
 	}
 	p.Receipts, p.Refused = len(s.receipts), len(p.Refusals)
 	return p, nil
+}
+
+// PeekUnrecorded returns the pending samples, and the refused ones that were not signed again. Like Peek, it takes no
+// lock. It omits a sample that is damaged, or that leaves the queue in the meantime.
+func PeekUnrecorded(files Files) (pending, refused []*sample.Sample, err error) {
+	o := &Outbox{files: files}
+	s, err := takeSurvey(files, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, item := range s.queued {
+		content, err := files.Read(queueName(item.Counter))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, nil, err
+		}
+		if e, err := parseEntry(content); err == nil && e.Sample.Counter == item.Counter {
+			pending = append(pending, e.Sample)
+		}
+	}
+	for r, err := range o.Refused() {
+		if err != nil || r.NewCounter != 0 {
+			continue
+		}
+		if e, err := o.RefusedEntry(r.Counter); err == nil {
+			refused = append(refused, e.Sample)
+		}
+	}
+	return pending, refused, nil
 }
 
 // Unlocked returns a directory for reading only. It must not be closed.

@@ -3463,9 +3463,9 @@ type MeasuredValues struct {
 	Code uint32 `protobuf:"varint,6,opt,name=code,proto3" json:"code,omitempty"`
 	// code_name is VALID, or the refusal's name in the approval.
 	CodeName string `protobuf:"bytes,7,opt,name=code_name,json=codeName,proto3" json:"code_name,omitempty"`
-	// values are the algorithm's outputs, in the order of the approval's schema.
+	// values are the algorithm's outputs, in the order of the approval's schema. They are present whatever use is.
 	Values []*MeasuredValue `protobuf:"bytes,8,rep,name=values,proto3" json:"values,omitempty"`
-	// considered is the value that counts legally.
+	// considered has the value that counts legally, or the reason why there is none.
 	Considered *ConsideredValue `protobuf:"bytes,9,opt,name=considered,proto3" json:"considered,omitempty"`
 	// against lists objections stated after the measurement was recorded, such as a withdrawn approval. A value can be
 	// contested at any later time, so read it again before acting on it.
@@ -3473,7 +3473,13 @@ type MeasuredValues struct {
 	// standing_unknown is true if there may be further objections that this replica cannot determine.
 	StandingUnknown bool `protobuf:"varint,11,opt,name=standing_unknown,json=standingUnknown,proto3" json:"standing_unknown,omitempty"`
 	// receipt is the C2SP tlog-proof, if it was asked for.
-	Receipt       []byte `protobuf:"bytes,12,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	Receipt []byte `protobuf:"bytes,12,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	// outcome is refused, late, canary, contested, corrected, unknown or unchallenged, as of this replica's newest block.
+	// See docs/reference/receipts.md, "The assessment".
+	Outcome string `protobuf:"bytes,13,opt,name=outcome,proto3" json:"outcome,omitempty"`
+	// use is certified if the value may be used, and otherwise none. The value to use is the considered value or, if no
+	// national table applies, the first of values.
+	Use           string `protobuf:"bytes,14,opt,name=use,proto3" json:"use,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3592,6 +3598,20 @@ func (x *MeasuredValues) GetReceipt() []byte {
 	return nil
 }
 
+func (x *MeasuredValues) GetOutcome() string {
+	if x != nil {
+		return x.Outcome
+	}
+	return ""
+}
+
+func (x *MeasuredValues) GetUse() string {
+	if x != nil {
+		return x.Use
+	}
+	return ""
+}
+
 // MeasuredValue is a quantity equal to number * 10^scale, in the given unit.
 type MeasuredValue struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3686,7 +3706,7 @@ func (x *MeasuredValue) GetExpandedUncertainty() string {
 // ConsideredValue is the measured value minus the permissible error of the national table in force at the capture.
 type ConsideredValue struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// value is the considered value; absent if there is none.
+	// value is the considered value. It is absent unless use is certified and a national table applies.
 	Value *MeasuredValue `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"`
 	// permissible_error is in the same unit, as a decimal number.
 	PermissibleError string `protobuf:"bytes,2,opt,name=permissible_error,json=permissibleError,proto3" json:"permissible_error,omitempty"`
@@ -3694,8 +3714,10 @@ type ConsideredValue struct {
 	TableId string `protobuf:"bytes,3,opt,name=table_id,json=tableId,proto3" json:"table_id,omitempty"`
 	// table_version is its version in force at the capture.
 	TableVersion uint32 `protobuf:"varint,4,opt,name=table_version,json=tableVersion,proto3" json:"table_version,omitempty"`
-	// none is the reason why there is no considered value.
-	None          string `protobuf:"bytes,5,opt,name=none,proto3" json:"none,omitempty"`
+	// none is the reason why value is absent.
+	None string `protobuf:"bytes,5,opt,name=none,proto3" json:"none,omitempty"`
+	// not_to_be_used is the number that the table gives, if use is none. It is for auditors.
+	NotToBeUsed   *MeasuredValue `protobuf:"bytes,6,opt,name=not_to_be_used,json=notToBeUsed,proto3" json:"not_to_be_used,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3763,6 +3785,13 @@ func (x *ConsideredValue) GetNone() string {
 		return x.None
 	}
 	return ""
+}
+
+func (x *ConsideredValue) GetNotToBeUsed() *MeasuredValue {
+	if x != nil {
+		return x.NotToBeUsed
+	}
+	return nil
 }
 
 // StreamBlocksRequest selects the blocks to stream.
@@ -4343,7 +4372,7 @@ const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"\rwith_receipts\x18\b \x01(\bR\fwithReceipts\"\x89\x01\n" +
 	"\x1aListMeasuredValuesResponse\x12C\n" +
 	"\fmeasurements\x18\x01 \x03(\v2\x1f.lacre.ledger.v1.MeasuredValuesR\fmeasurements\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xe9\x03\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x95\x04\n" +
 	"\x0eMeasuredValues\x12\x18\n" +
 	"\acounter\x18\x01 \x01(\x04R\acounter\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x121\n" +
@@ -4359,20 +4388,23 @@ const file_lacre_ledger_v1_ledger_proto_rawDesc = "" +
 	"\aagainst\x18\n" +
 	" \x03(\tR\aagainst\x12)\n" +
 	"\x10standing_unknown\x18\v \x01(\bR\x0fstandingUnknown\x12\x18\n" +
-	"\areceipt\x18\f \x01(\fR\areceipt\"\xac\x01\n" +
+	"\areceipt\x18\f \x01(\fR\areceipt\x12\x18\n" +
+	"\aoutcome\x18\r \x01(\tR\aoutcome\x12\x10\n" +
+	"\x03use\x18\x0e \x01(\tR\x03use\"\xac\x01\n" +
 	"\rMeasuredValue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04unit\x18\x02 \x01(\tR\x04unit\x12\x14\n" +
 	"\x05scale\x18\x03 \x01(\x05R\x05scale\x12\x16\n" +
 	"\x06number\x18\x04 \x01(\x03R\x06number\x12\x12\n" +
 	"\x04text\x18\x05 \x01(\tR\x04text\x121\n" +
-	"\x14expanded_uncertainty\x18\x06 \x01(\tR\x13expandedUncertainty\"\xc8\x01\n" +
+	"\x14expanded_uncertainty\x18\x06 \x01(\tR\x13expandedUncertainty\"\x8d\x02\n" +
 	"\x0fConsideredValue\x124\n" +
 	"\x05value\x18\x01 \x01(\v2\x1e.lacre.ledger.v1.MeasuredValueR\x05value\x12+\n" +
 	"\x11permissible_error\x18\x02 \x01(\tR\x10permissibleError\x12\x19\n" +
 	"\btable_id\x18\x03 \x01(\tR\atableId\x12#\n" +
 	"\rtable_version\x18\x04 \x01(\rR\ftableVersion\x12\x12\n" +
-	"\x04none\x18\x05 \x01(\tR\x04none\"\xbb\x01\n" +
+	"\x04none\x18\x05 \x01(\tR\x04none\x12C\n" +
+	"\x0enot_to_be_used\x18\x06 \x01(\v2\x1e.lacre.ledger.v1.MeasuredValueR\vnotToBeUsed\"\xbb\x01\n" +
 	"\x13StreamBlocksRequest\x12\x1f\n" +
 	"\vfrom_height\x18\x01 \x01(\x04R\n" +
 	"fromHeight\x12/\n" +
@@ -4537,48 +4569,49 @@ var file_lacre_ledger_v1_ledger_proto_depIdxs = []int32{
 	47, // 28: lacre.ledger.v1.MeasuredValues.values:type_name -> lacre.ledger.v1.MeasuredValue
 	48, // 29: lacre.ledger.v1.MeasuredValues.considered:type_name -> lacre.ledger.v1.ConsideredValue
 	47, // 30: lacre.ledger.v1.ConsideredValue.value:type_name -> lacre.ledger.v1.MeasuredValue
-	1,  // 31: lacre.ledger.v1.StreamBlocksRequest.view:type_name -> lacre.ledger.v1.StreamView
-	51, // 32: lacre.ledger.v1.Leaf.subtree:type_name -> lacre.ledger.v1.Subtree
-	50, // 33: lacre.ledger.v1.StreamBlocksResponse.leaves:type_name -> lacre.ledger.v1.Leaf
-	2,  // 34: lacre.ledger.v1.LedgerService.Submit:input_type -> lacre.ledger.v1.SubmitRequest
-	5,  // 35: lacre.ledger.v1.LedgerService.GetStatus:input_type -> lacre.ledger.v1.GetStatusRequest
-	8,  // 36: lacre.ledger.v1.LedgerService.GetCheckpoint:input_type -> lacre.ledger.v1.GetCheckpointRequest
-	10, // 37: lacre.ledger.v1.LedgerService.GetTrust:input_type -> lacre.ledger.v1.GetTrustRequest
-	12, // 38: lacre.ledger.v1.LedgerService.ListConfigurations:input_type -> lacre.ledger.v1.ListConfigurationsRequest
-	14, // 39: lacre.ledger.v1.LedgerService.GetRecord:input_type -> lacre.ledger.v1.GetRecordRequest
-	17, // 40: lacre.ledger.v1.LedgerService.GetReceipt:input_type -> lacre.ledger.v1.GetReceiptRequest
-	19, // 41: lacre.ledger.v1.LedgerService.GetBundle:input_type -> lacre.ledger.v1.GetBundleRequest
-	21, // 42: lacre.ledger.v1.LedgerService.GetConsistencyProof:input_type -> lacre.ledger.v1.GetConsistencyProofRequest
-	24, // 43: lacre.ledger.v1.LedgerService.GetRegisterProof:input_type -> lacre.ledger.v1.GetRegisterProofRequest
-	26, // 44: lacre.ledger.v1.LedgerService.GetMeter:input_type -> lacre.ledger.v1.GetMeterRequest
-	28, // 45: lacre.ledger.v1.LedgerService.ListMeters:input_type -> lacre.ledger.v1.ListMetersRequest
-	34, // 46: lacre.ledger.v1.LedgerService.ListStatements:input_type -> lacre.ledger.v1.ListStatementsRequest
-	41, // 47: lacre.ledger.v1.LedgerService.ListMeasurements:input_type -> lacre.ledger.v1.ListMeasurementsRequest
-	44, // 48: lacre.ledger.v1.LedgerService.ListMeasuredValues:input_type -> lacre.ledger.v1.ListMeasuredValuesRequest
-	37, // 49: lacre.ledger.v1.LedgerService.ListEvents:input_type -> lacre.ledger.v1.ListEventsRequest
-	49, // 50: lacre.ledger.v1.LedgerService.StreamBlocks:input_type -> lacre.ledger.v1.StreamBlocksRequest
-	4,  // 51: lacre.ledger.v1.LedgerService.Submit:output_type -> lacre.ledger.v1.SubmitResponse
-	6,  // 52: lacre.ledger.v1.LedgerService.GetStatus:output_type -> lacre.ledger.v1.GetStatusResponse
-	9,  // 53: lacre.ledger.v1.LedgerService.GetCheckpoint:output_type -> lacre.ledger.v1.GetCheckpointResponse
-	11, // 54: lacre.ledger.v1.LedgerService.GetTrust:output_type -> lacre.ledger.v1.GetTrustResponse
-	13, // 55: lacre.ledger.v1.LedgerService.ListConfigurations:output_type -> lacre.ledger.v1.ListConfigurationsResponse
-	15, // 56: lacre.ledger.v1.LedgerService.GetRecord:output_type -> lacre.ledger.v1.GetRecordResponse
-	18, // 57: lacre.ledger.v1.LedgerService.GetReceipt:output_type -> lacre.ledger.v1.GetReceiptResponse
-	20, // 58: lacre.ledger.v1.LedgerService.GetBundle:output_type -> lacre.ledger.v1.GetBundleResponse
-	22, // 59: lacre.ledger.v1.LedgerService.GetConsistencyProof:output_type -> lacre.ledger.v1.GetConsistencyProofResponse
-	25, // 60: lacre.ledger.v1.LedgerService.GetRegisterProof:output_type -> lacre.ledger.v1.GetRegisterProofResponse
-	27, // 61: lacre.ledger.v1.LedgerService.GetMeter:output_type -> lacre.ledger.v1.GetMeterResponse
-	29, // 62: lacre.ledger.v1.LedgerService.ListMeters:output_type -> lacre.ledger.v1.ListMetersResponse
-	35, // 63: lacre.ledger.v1.LedgerService.ListStatements:output_type -> lacre.ledger.v1.ListStatementsResponse
-	42, // 64: lacre.ledger.v1.LedgerService.ListMeasurements:output_type -> lacre.ledger.v1.ListMeasurementsResponse
-	45, // 65: lacre.ledger.v1.LedgerService.ListMeasuredValues:output_type -> lacre.ledger.v1.ListMeasuredValuesResponse
-	38, // 66: lacre.ledger.v1.LedgerService.ListEvents:output_type -> lacre.ledger.v1.ListEventsResponse
-	52, // 67: lacre.ledger.v1.LedgerService.StreamBlocks:output_type -> lacre.ledger.v1.StreamBlocksResponse
-	51, // [51:68] is the sub-list for method output_type
-	34, // [34:51] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	47, // 31: lacre.ledger.v1.ConsideredValue.not_to_be_used:type_name -> lacre.ledger.v1.MeasuredValue
+	1,  // 32: lacre.ledger.v1.StreamBlocksRequest.view:type_name -> lacre.ledger.v1.StreamView
+	51, // 33: lacre.ledger.v1.Leaf.subtree:type_name -> lacre.ledger.v1.Subtree
+	50, // 34: lacre.ledger.v1.StreamBlocksResponse.leaves:type_name -> lacre.ledger.v1.Leaf
+	2,  // 35: lacre.ledger.v1.LedgerService.Submit:input_type -> lacre.ledger.v1.SubmitRequest
+	5,  // 36: lacre.ledger.v1.LedgerService.GetStatus:input_type -> lacre.ledger.v1.GetStatusRequest
+	8,  // 37: lacre.ledger.v1.LedgerService.GetCheckpoint:input_type -> lacre.ledger.v1.GetCheckpointRequest
+	10, // 38: lacre.ledger.v1.LedgerService.GetTrust:input_type -> lacre.ledger.v1.GetTrustRequest
+	12, // 39: lacre.ledger.v1.LedgerService.ListConfigurations:input_type -> lacre.ledger.v1.ListConfigurationsRequest
+	14, // 40: lacre.ledger.v1.LedgerService.GetRecord:input_type -> lacre.ledger.v1.GetRecordRequest
+	17, // 41: lacre.ledger.v1.LedgerService.GetReceipt:input_type -> lacre.ledger.v1.GetReceiptRequest
+	19, // 42: lacre.ledger.v1.LedgerService.GetBundle:input_type -> lacre.ledger.v1.GetBundleRequest
+	21, // 43: lacre.ledger.v1.LedgerService.GetConsistencyProof:input_type -> lacre.ledger.v1.GetConsistencyProofRequest
+	24, // 44: lacre.ledger.v1.LedgerService.GetRegisterProof:input_type -> lacre.ledger.v1.GetRegisterProofRequest
+	26, // 45: lacre.ledger.v1.LedgerService.GetMeter:input_type -> lacre.ledger.v1.GetMeterRequest
+	28, // 46: lacre.ledger.v1.LedgerService.ListMeters:input_type -> lacre.ledger.v1.ListMetersRequest
+	34, // 47: lacre.ledger.v1.LedgerService.ListStatements:input_type -> lacre.ledger.v1.ListStatementsRequest
+	41, // 48: lacre.ledger.v1.LedgerService.ListMeasurements:input_type -> lacre.ledger.v1.ListMeasurementsRequest
+	44, // 49: lacre.ledger.v1.LedgerService.ListMeasuredValues:input_type -> lacre.ledger.v1.ListMeasuredValuesRequest
+	37, // 50: lacre.ledger.v1.LedgerService.ListEvents:input_type -> lacre.ledger.v1.ListEventsRequest
+	49, // 51: lacre.ledger.v1.LedgerService.StreamBlocks:input_type -> lacre.ledger.v1.StreamBlocksRequest
+	4,  // 52: lacre.ledger.v1.LedgerService.Submit:output_type -> lacre.ledger.v1.SubmitResponse
+	6,  // 53: lacre.ledger.v1.LedgerService.GetStatus:output_type -> lacre.ledger.v1.GetStatusResponse
+	9,  // 54: lacre.ledger.v1.LedgerService.GetCheckpoint:output_type -> lacre.ledger.v1.GetCheckpointResponse
+	11, // 55: lacre.ledger.v1.LedgerService.GetTrust:output_type -> lacre.ledger.v1.GetTrustResponse
+	13, // 56: lacre.ledger.v1.LedgerService.ListConfigurations:output_type -> lacre.ledger.v1.ListConfigurationsResponse
+	15, // 57: lacre.ledger.v1.LedgerService.GetRecord:output_type -> lacre.ledger.v1.GetRecordResponse
+	18, // 58: lacre.ledger.v1.LedgerService.GetReceipt:output_type -> lacre.ledger.v1.GetReceiptResponse
+	20, // 59: lacre.ledger.v1.LedgerService.GetBundle:output_type -> lacre.ledger.v1.GetBundleResponse
+	22, // 60: lacre.ledger.v1.LedgerService.GetConsistencyProof:output_type -> lacre.ledger.v1.GetConsistencyProofResponse
+	25, // 61: lacre.ledger.v1.LedgerService.GetRegisterProof:output_type -> lacre.ledger.v1.GetRegisterProofResponse
+	27, // 62: lacre.ledger.v1.LedgerService.GetMeter:output_type -> lacre.ledger.v1.GetMeterResponse
+	29, // 63: lacre.ledger.v1.LedgerService.ListMeters:output_type -> lacre.ledger.v1.ListMetersResponse
+	35, // 64: lacre.ledger.v1.LedgerService.ListStatements:output_type -> lacre.ledger.v1.ListStatementsResponse
+	42, // 65: lacre.ledger.v1.LedgerService.ListMeasurements:output_type -> lacre.ledger.v1.ListMeasurementsResponse
+	45, // 66: lacre.ledger.v1.LedgerService.ListMeasuredValues:output_type -> lacre.ledger.v1.ListMeasuredValuesResponse
+	38, // 67: lacre.ledger.v1.LedgerService.ListEvents:output_type -> lacre.ledger.v1.ListEventsResponse
+	52, // 68: lacre.ledger.v1.LedgerService.StreamBlocks:output_type -> lacre.ledger.v1.StreamBlocksResponse
+	52, // [52:69] is the sub-list for method output_type
+	35, // [35:52] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_lacre_ledger_v1_ledger_proto_init() }

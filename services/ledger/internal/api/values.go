@@ -21,6 +21,7 @@ func (s *Server) ListMeasuredValues(ctx context.Context,
 		return nil, err
 	}
 	v := values{server: s, receipts: request.GetWithReceipts(), tables: map[string]*statev1.Table{}}
+	v.reader.OwnLedger = true
 	v.reader.BundleWithRegister = v.bundle
 	tested, err := s.testedCounters(request.GetMeterId())
 	if err != nil {
@@ -84,6 +85,7 @@ func (v *values) of(ctx context.Context, found *ledgerv1.ListedMeasurement) (*le
 		CertifiedAtUnix: v.by.MedianTime(), Disposition: m.Message.GetDisposition(),
 		Code: reading.Code, CodeName: reading.CodeName, Considered: consideredOf(&reading.Considered, table),
 		Against: reading.Against, StandingUnknown: reading.StandingUnknown,
+		Outcome: string(reading.Assessment.Outcome), Use: string(reading.Assessment.Use),
 	}
 	for _, value := range reading.Measured {
 		out.Values = append(out.Values, valueOf(value))
@@ -106,6 +108,9 @@ func consideredOf(c *receipt.Considered, table uint32) *ledgerv1.ConsideredValue
 	}
 	if value, ok := c.Value(); ok {
 		out.Value = valueOf(receipt.Measured{Value: value})
+	}
+	if value, ok := c.Withheld(); ok {
+		out.NotToBeUsed = valueOf(receipt.Measured{Value: value})
 	}
 	return out
 }

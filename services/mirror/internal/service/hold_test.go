@@ -408,7 +408,7 @@ func TestUpgradeFromVersion4(t *testing.T) {
 		s := w.split(t, func() {})
 		w.restore("version4")
 		w.db.Do("CREATE VIEW mine AS SELECT record, outcome FROM speed_measurements")
-		const all = "SELECT * FROM measurements ORDER BY record"
+		const all = "SELECT record, outcome, use, measured_text FROM measurements ORDER BY record"
 		before := w.db.Rows(all)
 
 		// A migration that fails after its first statements changes nothing, and the next start repeats it.
@@ -419,7 +419,7 @@ func TestUpgradeFromVersion4(t *testing.T) {
 		w.db.Want("SELECT schema_version FROM mirror", "4")
 		w.db.Do("DROP TABLE held_changes")
 		w.start().sync().stop()
-		w.db.Want("SELECT schema_version, reassessing FROM mirror", "5|0")
+		w.db.Want("SELECT schema_version, reassessing FROM mirror", "6|0")
 		w.db.Want(all, before...)
 
 		own := w.recoverFrom(t, s.backup)

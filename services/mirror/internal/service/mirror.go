@@ -19,6 +19,8 @@ const (
 	// dropEvery and tuneEvery are the intervals at which old rows are deleted and statistics are updated.
 	dropEvery = 10 * time.Second
 	tuneEvery = 10 * time.Second
+	// confirmEvery is how far the time of the ledger must advance before the database gets it without a new block.
+	confirmEvery = 10 * time.Second
 	// A failure is retried after firstPause. The pause doubles up to longestPause while failures continue.
 	firstPause   = 100 * time.Millisecond
 	longestPause = 5 * time.Second
@@ -123,6 +125,7 @@ func (s *Service) write(ctx context.Context, db *store.Store, batches <-chan bat
 	defer review.Stop()
 	remind := time.NewTicker(remindEvery)
 	defer remind.Stop()
+	var confirmed int64 // see confirm
 	for {
 		select {
 		case <-ctx.Done():
@@ -153,6 +156,9 @@ func (s *Service) write(ctx context.Context, db *store.Store, batches <-chan bat
 			if err := s.reviewHold(ctx, db, found); err != nil {
 				return err
 			}
+			if err := s.confirm(ctx, db, &confirmed); err != nil {
+				return err
+			}
 		case <-remind.C:
 			s.reportHold(ctx, db)
 		case <-tune.C:
@@ -175,4 +181,19 @@ func (s *Service) write(ctx context.Context, db *store.Store, batches <-chan bat
 			}
 		}
 	}
+}
+
+// confirm stores the time of the ledger's newest certificate if the database has the certified block, so that a job can
+// tell an idle ledger from one that is out of reach. last is the time that it stored last, in Unix nanoseconds.
+func (s *Service) confirm(ctx context.Context, db *store.Store, last *int64) error {
+	head, err := s.follower.Snapshot()
+	if err != nil || db.Reassessing || head.Head().Root.String() != db.Root {
+		return nil //nolint:nilerr // the method why reports a follower without a head.
+	}
+	asOf, err := s.network.AsOf(head)
+	if err != nil || asOf.UnixNano() < max(*last, db.AsOfUnixNano)+int64(confirmEvery) {
+		return nil //nolint:nilerr // as above, for replaced keys.
+	}
+	*last = asOf.UnixNano()
+	return db.Confirm(ctx, *last)
 }

@@ -58,10 +58,11 @@ func TestRows(t *testing.T) {
 		w.start().sync()
 		db.Want(`SELECT counter, outcome, refusal, caveats, measured_text, considered_text, unit, speed_milli,
 			considered_milli, length, direction FROM speed_measurements ORDER BY record`,
-			"1|unchallenged|NULL|statusFlags|120.000|111.600|km/h|120000|111600|4200|-1",
+			"1|unchallenged|NULL|statusFlags|120.000|NULL|km/h|120000|NULL|4200|-1",
 			"2|unchallenged|NULL|NULL|120.000|117.000|km/h|120000|117000|1|1",
 			"3|refused|LOW_SNR|NULL|NULL|NULL|NULL|NULL|NULL|NULL|NULL",
 			"4|late|NULL|NULL|90.000|NULL|km/h|90000|NULL|1|1")
+		db.Want("SELECT not_to_be_used FROM measurements WHERE counter = 1", "111.600")
 		db.Want(`SELECT site, captured_ns, digest, size, media_type FROM measurements m JOIN evidence e ON e.record = m.record
 			WHERE captured_at BETWEEN '2026-01-01 00:01:00.123455+00' AND '2026-01-01 00:01:00.123457+00'`,
 			fmt.Sprintf("O'Hare; --|1767225660123456789|%s|7|image/png", picture))
@@ -126,7 +127,7 @@ func TestFrom(t *testing.T) {
 				})
 				w.start().sync().stop()
 				db.Want("SELECT meter, considered_text, outcome FROM measurements ORDER BY record",
-					"a|74.000|unchallenged", "a|75.000|unchallenged", "b|75.000|contested")
+					"a|74.000|unchallenged", "a|75.000|unchallenged", "b|NULL|contested")
 				if sent.Load() {
 					t.Error("the measurements of an earlier day were downloaded")
 				}

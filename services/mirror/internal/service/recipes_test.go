@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/algorithms/energy"
@@ -18,6 +19,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/testing/testneed"
 	"github.com/lacre-metrology/lacre/internal/testing/testshort"
+	"github.com/lacre-metrology/lacre/internal/testing/testwait"
 	"github.com/lacre-metrology/lacre/platform/admin"
 	"github.com/lacre-metrology/lacre/platform/admin/admintest"
 	"github.com/lacre-metrology/lacre/services/mirror/internal/dbtest"
@@ -25,8 +27,16 @@ import (
 
 const docs = "../../../../docs/"
 
-// recipes returns the queries of the manual by the name in the comment above each.
+// recipes is like exactRecipes, but its ticket job accepts the old times of a test's ledger.
 func recipes(tb testing.TB) map[string]string {
+	tb.Helper()
+	queries := exactRecipes(tb)
+	queries["poll"] = strings.ReplaceAll(queries["poll"], "age_seconds >= 600", "FALSE")
+	return queries
+}
+
+// exactRecipes returns the queries of the manual by the name in the comment above each.
+func exactRecipes(tb testing.TB) map[string]string {
 	tb.Helper()
 	page, err := os.ReadFile(docs + "operate/mirror.md")
 	if err != nil {
@@ -155,8 +165,8 @@ func TestRecipes(t *testing.T) {
 			n.NowUnix = e.NowUnix
 		})
 		m.sync()
-		db.Want(page("energy"), "off-peak|contested|1|50000", fmt.Sprint("off-peak|unchallenged|2|", 1<<53+4001),
-			"peak|unchallenged|2|320")
+		db.Want(page("energy"), fmt.Sprint("off-peak|certified|2|", 1<<53+4001), "off-peak|none|1|50000",
+			"peak|certified|2|320")
 		w.Do(func(n *statetest.Network) { approveIntervals(n) })
 		m.sync()
 		db.Want(page("intervals")) // TestTariffQueryEqualsTheBill runs it with interval meters
@@ -201,6 +211,30 @@ func TestTheJobServesOrListsEveryMeter(t *testing.T) {
 		db.Want("SELECT meter, outcome, use FROM measurements WHERE meter <> 'coarse' ORDER BY meter",
 			"early|unchallenged|none", "no-table|unchallenged|certified", "own|unchallenged|certified",
 			"served|unchallenged|certified")
+	})
+}
+
+func TestTheJobFailsWhileTheMirrorIsOutOfDate(t *testing.T) {
+	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
+		queries := exactRecipes(t)
+		w := newWorld(t, db, statetest.Options{})
+		w.register("km 41", "a")
+		records := w.pass(1, 80, "a") // a test's ledger begins in the past
+		m := w.start().sync()
+		db.Do(queries["setup"])
+		if _, err := db.Exec(queries["poll"]); err == nil || !strings.Contains(err.Error(), "the_mirror_is_out_of_date") {
+			t.Errorf("the job returned %v, want that the mirror is out of date", err)
+		}
+		db.Want("SELECT cursor, (SELECT count(*) FROM tickets) FROM consumers", "0|0")
+
+		// The ledger is idle, but the replicas renew their certificate.
+		w.Do(func(n *statetest.Network) { n.NowUnix = time.Now().Unix() })
+		testwait.Until(t, "the database is confirmed", func() error {
+			age := db.Rows("SELECT age_seconds < 600 FROM freshness")
+			return m.want(age[0] == "1", "it reports %q", m.why())
+		})
+		db.Do(queries["poll"])
+		db.Want("SELECT max(record) FROM tickets", lines(records...)...)
 	})
 }
 

@@ -64,6 +64,7 @@ func TestAViewThatMixesUnitsIsRepaired(t *testing.T) {
 		w := newWorld(t, db, statetest.Options{})
 		w.Do(upgradeFuel)
 		w.start().sync().stop()
+		w.labelAs(5)
 		db.Do("DROP VIEW fuel_measurements")
 		db.Do(`CREATE VIEW fuel_measurements AS SELECT record, meter, counter, site, lane, captured_at, captured_ns,
 			recorded_at, outcome, as_of, refusal, caveats, measured_text, considered_text, unit, module,

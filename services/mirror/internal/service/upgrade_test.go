@@ -91,7 +91,7 @@ func TestUpgradeFromVersion1(t *testing.T) {
 			db.Want("SELECT record, reason FROM tickets WHERE withdrawn_by IS NOT NULL ORDER BY record",
 				fmt.Sprint(canary, "|canaryRevealed"), fmt.Sprint(moved, "|siteCorrected"))
 			db.Want("SELECT cursor FROM consumers", lines(last)...)
-			w.wantAsFresh()
+			w.wantAsFresh("intervals_measurements")
 		})
 	}
 }
@@ -138,8 +138,8 @@ func TestUpgradeFromVersion2(t *testing.T) {
 		failing.says("assess the measurements again")
 		failing.stop()
 		db.Do("ALTER TABLE hidden RENAME TO changes")
-		db.Want("SELECT schema_version, reassessing FROM mirror", "5|1")
-		db.Want(values, "83.000|NULL", "83.000|NULL", "83.000|statusFlags")
+		db.Want("SELECT schema_version, reassessing FROM mirror", "6|1")
+		db.Want(values, "83.000|NULL", "83.000|NULL", "NULL|statusFlags")
 
 		w.pass(60, 50, "plain")
 		w.start().sync().stop()
@@ -149,7 +149,7 @@ func TestUpgradeFromVersion2(t *testing.T) {
 		db.Want("SELECT kind FROM changes WHERE cursor > (SELECT cursor FROM consumers) ORDER BY cursor",
 			"statement", "measurement")
 		db.Want(recipes(t)["skipped"], "no-table|no national table|1", "rough|too uncertain|2")
-		w.wantAsFresh()
+		w.wantAsFresh("intervals_measurements")
 
 		// The mirror may delete the measurements, and an older job may read the change feed, before this job runs.
 		db.Do("DELETE FROM measurement_rows")
@@ -188,8 +188,8 @@ func (w *world) nonsensical() (voided, others []uint64) {
 		timed := record("timed", "", []approval.Field{{Name: "begun_at", Unit: schema.UnixTime},
 			{Name: "ended_at", Unit: schema.UnixTime}}, []int64{90_000, n.NowUnix - 5, n.NowUnix},
 			[]int64{math.MinInt64, n.NowUnix - 5, n.NowUnix}, []int64{math.MinInt64, 0, 0})
-		voided = []uint64{coarse[1], coarse[2], relative[0]}
-		others = []uint64{coarse[3], timed[1], timed[2]}
+		voided = []uint64{coarse[0], coarse[1], coarse[2], relative[0]} // the first only because of its error flags
+		others = []uint64{coarse[3], timed[0], timed[1], timed[2]}
 	})
 	return voided, others
 }
@@ -198,17 +198,18 @@ func (w *world) nonsensical() (voided, others []uint64) {
 func TestUpgradeFromVersion3(t *testing.T) {
 	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
 		w := newWorld(t, db, statetest.Options{RecordVersion: dumpedVersion})
-		w.misjudged() // the steps of the earlier upgrades must not be repeated
-		w.uncertain()
+		w.misjudged()               // the steps of the earlier upgrades must not be repeated
+		flagged := w.uncertain()[1] // version 3 has removed its considered value
 		voided, others := w.nonsensical()
 		w.restore("version3")
 		const (
 			own    = " meter IN ('coarse', 'relative', 'timed') ORDER BY record"
 			fined  = "SELECT meter, counter FROM tickets WHERE withdrawn_by IS NULL AND" + own
-			values = "SELECT outcome, refusal, considered_text, caveats FROM measurements WHERE" + own
+			values = "SELECT outcome, refusal, not_to_be_used, caveats FROM measurements WHERE" + own
 		)
 		db.Want(fined, "coarse|1", "coarse|2", "coarse|3", "relative|1")
-		before := db.Rows(values)
+		const stored = "SELECT refusal, considered_text, caveats FROM measurement_rows ORDER BY record"
+		before := db.Rows(stored)
 
 		// An upgrade that fails at its last step changes no measurement, and the next start repeats it.
 		db.Do("ALTER TABLE changes RENAME TO hidden")
@@ -216,7 +217,7 @@ func TestUpgradeFromVersion3(t *testing.T) {
 		failing.says("assess the measurements again")
 		failing.stop()
 		db.Do("ALTER TABLE hidden RENAME TO changes")
-		db.Want(values, before...)
+		db.Want(stored, before...)
 
 		w.pass(60, 50, "plain") // the mirror reads it only after it has assessed the others again
 		w.start().sync().stop()
@@ -225,10 +226,69 @@ func TestUpgradeFromVersion3(t *testing.T) {
 		db.Want(values, "unchallenged|NULL|83.000|statusFlags", "unchallenged|NULL|NULL|statusFlags,tooUncertain",
 			invalid, invalid, "unchallenged|NULL|NULL|statusFlags", "unchallenged|NULL|NULL|statusFlags", invalid, invalid)
 		db.Want("SELECT record FROM reassessed WHERE voided_by IS NOT NULL ORDER BY record", lines(voided...)...)
-		db.Want("SELECT record FROM reassessed WHERE voided_by IS NULL ORDER BY record", lines(others...)...)
-		w.wantAsFresh()
+		db.Want("SELECT record FROM reassessed WHERE voided_by IS NULL ORDER BY record",
+			lines(append([]uint64{flagged}, others...)...)...)
+		w.wantAsFresh("intervals_measurements")
 		db.Do(recipes(t)["poll"])
-		db.Want(fined, "coarse|1")
+		db.Want(fined)
+	})
+}
+
+// faulty records two samples with error flags, of which the first is under a table, and a contested one. The files in
+// testdata hold mirrors of this ledger, so it must not change.
+func (w *world) faulty() (fined, untabled, contested uint64) {
+	w.register("km 7", "faulty", "opened", "plain")
+	contested = w.pass(60, 90, "opened", "plain")[0]
+	w.Do(func(n *statetest.Network) {
+		flagged := func(n *statetest.Network, m *statetest.Meter, values ...int64) uint64 {
+			capture := m.Capture(func(h *sample.Header) { h.StatusFlags = 4 })
+			return submit(n, passage{capture, abi.CodeValid, values})[0]
+		}
+		fined = flagged(n, w.meters["faulty"], 90_000, 4200, 1)
+		e := another(n, "water", []approval.Field{{Name: "use", Unit: "L"}})
+		untabled = flagged(e, register(e, "tap", "home", ""), 12)
+	})
+	w.breakSeal("opened", 120)
+	return fined, untabled, contested
+}
+
+// The files in testdata are dumps of the databases that commit bf7d80d0 wrote, after its ticket job had run.
+func TestUpgradeFromVersion5(t *testing.T) {
+	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
+		w := newWorld(t, db, statetest.Options{RecordVersion: dumpedVersion})
+		fined, untabled, _ := w.faulty()
+		w.restore("version5")
+		db.Do("CREATE VIEW mine AS SELECT meter, considered_milli FROM speed_measurements")
+		const mine = "SELECT * FROM mine ORDER BY meter"
+		db.Want(mine, "faulty|83000", "opened|83000", "plain|83000")
+		db.Want("SELECT use FROM water_measurements", "12")
+
+		// A migration that fails halfway changes nothing, and the next start repeats it.
+		db.Do("CREATE TABLE freshness (other INTEGER)")
+		failing := w.start()
+		failing.says("0006.sql")
+		failing.stop()
+		db.Want("SELECT schema_version FROM mirror", "5")
+		db.Do("DROP TABLE freshness")
+
+		// So does a reassessment. The views are safe before it.
+		db.Do("ALTER TABLE changes RENAME TO hidden")
+		failing = w.start()
+		failing.says("assess the measurements again")
+		failing.stop()
+		db.Do("ALTER TABLE hidden RENAME TO changes")
+		db.Want(mine, "faulty|NULL", "opened|NULL", "plain|83000")
+
+		w.pass(60, 50, "plain") // the mirror reads it only after it has assessed the others again
+		w.start().sync()
+		db.Want("SELECT meter, outcome, use, not_to_be_used FROM measurements WHERE counter = 1 ORDER BY meter",
+			"faulty|unchallenged|none|83.000", "opened|contested|none|83.000", "plain|unchallenged|certified|NULL",
+			"tap|unchallenged|none|NULL")
+		db.Want("SELECT use_2, use FROM water_measurements", "12|none")
+		db.Want("SELECT record FROM reassessed ORDER BY record", lines(fined, untabled)...)
+		db.Do(recipes(t)["poll"])
+		db.Want("SELECT meter, reason FROM tickets ORDER BY meter", "faulty|statusFlags", "plain|NULL")
+		w.wantAsFresh("speed_measurements", "water_measurements")
 	})
 }
 
@@ -247,22 +307,29 @@ func (w *world) restore(name string) {
 	w.db.Do(string(dump))
 }
 
-// labelAs gives the database an earlier schema version, and removes what version 5 adds.
+// labelAs gives the database an earlier schema version, and removes what the versions from 5 on add.
 func (w *world) labelAs(version int) {
+	w.db.Do("DROP VIEW freshness")
+	w.db.Do("ALTER TABLE mirror DROP COLUMN confirmed_ns")
+	w.db.Do("UPDATE mirror SET schema_version = $1", version)
+	if version == 5 {
+		return
+	}
+	if w.kind() == "postgres" { // a migration cannot replace a view that has more columns
+		w.db.Do("DROP VIEW measurements CASCADE")
+	}
 	w.db.Do("DROP TABLE held_changes")
 	w.db.Do("ALTER TABLE mirror DROP COLUMN held_by")
 	w.db.Do("ALTER TABLE mirror RENAME COLUMN held_from TO unused") // a view depends on it
-	w.db.Do("UPDATE mirror SET schema_version = $1", version)
 }
 
-// wantAsFresh compares the database with a new mirror of the same ledger.
-func (w *world) wantAsFresh() {
+// wantAsFresh compares the database, including some instruments' views, with a new mirror of the same ledger.
+func (w *world) wantAsFresh(views ...string) {
 	fresh := *w
 	fresh.db = dbtest.New(w.tb, w.kind())
 	fresh.config.Database = fresh.db.Config
 	fresh.start().sync()
-	for _, table := range []string{"measurements", "measurement_objections", "parameters", "meters",
-		"intervals_measurements"} {
+	for _, table := range append(views, "measurements", "measurement_objections", "parameters", "meters") {
 		query := "SELECT * FROM " + table + " ORDER BY 1, 4"
 		w.db.Want(query, fresh.db.Rows(query)...)
 	}

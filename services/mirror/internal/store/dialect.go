@@ -40,7 +40,7 @@ type dialect struct {
 var sqlite = &dialect{
 	words: strings.NewReplacer("{key}", "INTEGER PRIMARY KEY", "{time}", "TEXT", "{blob}", "BLOB", "{list}", "TEXT",
 		"{clustered}", "WITHOUT ROWID", "{number}", "json_extract(m.numbers, '$[' || (f.place - 1) || ']')",
-		"{sqlite only}", "", "{or replace}", "",
+		"{sqlite only}", "", "{or replace}", "", "{now}", "CAST(strftime('%s', 'now') AS INTEGER)",
 		// The table is in ledger order, so one meter's rows are scattered over many pages. With these columns in the
 		// index of capture times, a query gets the outcome and the considered value without reading those pages.
 		"{covered}", ", captured_ns, record, counter, approval, late, refusal, scale, considered"),
@@ -86,6 +86,7 @@ var postgres = &dialect{
 	words: strings.NewReplacer("{key}", "BIGINT PRIMARY KEY", "{time}", "TIMESTAMPTZ", "{blob}", "BYTEA",
 		"{list}", "BIGINT[]", "{clustered}", "", "{number}", "m.numbers[f.place]",
 		"{sqlite only}", "--", "{or replace}", "OR REPLACE",
+		"{now}", "CAST(extract(epoch FROM clock_timestamp()) AS BIGINT)",
 		"{covered}", ""), // in PostgreSQL, a covering index costs much space and saves little time
 	// Readers queue behind a statement that waits for a lock. The limit exceeds the second after which autovacuum
 	// yields its locks. The settings are local, because a pooler gives the session to other clients.

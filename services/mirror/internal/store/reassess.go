@@ -45,18 +45,14 @@ func (s *Store) Reassess(ctx context.Context, reveals, equivocations []Entry, la
 			}
 		}
 		if s.upgradedFrom < 4 {
-			if err := s.reassessEquivocations(ctx, equivocations); err != nil {
-				return fmt.Errorf("apply the equivocations: %w", err)
+			if err := s.reassessVersion3(ctx, equivocations, cursor); err != nil {
+				return err
 			}
 		}
-		err := s.eachResult(ctx, "refusal IS NULL", func(r storedResult) error { return s.refuseIfInvalid(ctx, r, cursor) })
+		err := s.eachResult(ctx, "refusal IS NULL AND caveats LIKE '%"+string(receipt.CaveatStatusFlags)+"%'",
+			func(r storedResult) error { return s.markLost(ctx, r, cursor) })
 		if err != nil {
-			return fmt.Errorf("look for invalid results: %w", err)
-		}
-		err = s.eachResult(ctx, "considered IS NOT NULL AND approval IN ("+uncertainApprovals+")",
-			func(r storedResult) error { return s.voidIfUncertain(ctx, r, cursor) })
-		if err != nil {
-			return fmt.Errorf("compare uncertainties: %w", err)
+			return fmt.Errorf("look for error flags: %w", err)
 		}
 
 		err = s.exec(ctx, `INSERT INTO changes SELECT $1, 'statement' FROM mirror
@@ -67,6 +63,23 @@ func (s *Store) Reassess(ctx context.Context, reveals, equivocations []Entry, la
 		s.Reassessing = false
 		return s.exec(ctx, "UPDATE mirror SET reassessing = FALSE")
 	})
+}
+
+// reassessVersion3 adds what the schema versions up to 3 ignored: equivocations, invalid results and uncertainties.
+func (s *Store) reassessVersion3(ctx context.Context, equivocations []Entry, cursor int64) error {
+	if err := s.reassessEquivocations(ctx, equivocations); err != nil {
+		return fmt.Errorf("apply the equivocations: %w", err)
+	}
+	err := s.eachResult(ctx, "refusal IS NULL", func(r storedResult) error { return s.refuseIfInvalid(ctx, r, cursor) })
+	if err != nil {
+		return fmt.Errorf("look for invalid results: %w", err)
+	}
+	err = s.eachResult(ctx, "considered IS NOT NULL AND approval IN ("+uncertainApprovals+")",
+		func(r storedResult) error { return s.voidIfUncertain(ctx, r, cursor) })
+	if err != nil {
+		return fmt.Errorf("compare uncertainties: %w", err)
+	}
+	return nil
 }
 
 // reassessVersion1 adds what schema version 1 ignored: periods, canaries and corrections of corrections.
@@ -220,6 +233,11 @@ func (s *Store) refuseIfInvalid(ctx context.Context, r storedResult, cursor int6
 	if err != nil {
 		return err
 	}
+	return s.markLost(ctx, r, cursor)
+}
+
+// markLost lists a measurement in reassessed that no longer has a value to use.
+func (s *Store) markLost(ctx context.Context, r storedResult, cursor int64) error {
 	if r.isConsidered {
 		return s.markVoided(ctx, r.record, cursor)
 	}
@@ -241,7 +259,7 @@ func (s *Store) voidIfUncertain(ctx context.Context, r storedResult, cursor int6
 	m := &receipt.Measurement{Result: r.output, Claim: new(claim.Claim), Sample: new(sample.Sample),
 		Message: &recordv1.Measurement{Disposition: recordv1.Disposition_DISPOSITION_ON_TIME}}
 	summary, facts := interpret(m, &claim.Parameters{NationalTable: r.table}, a.Approval, table)
-	if _, isConsidered := summary.Considered.Value(); isConsidered {
+	if _, isConsidered := summary.Considered.Withheld(); isConsidered {
 		return nil
 	}
 

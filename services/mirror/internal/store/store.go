@@ -105,13 +105,17 @@ func Open(ctx context.Context, o Options) (_ *Store, err error) {
 		return nil, err
 	}
 	err = s.transact(ctx, func() error {
-		if err := s.migrate(ctx); err != nil {
+		before, err := s.migrate(ctx)
+		if err != nil {
 			return err
 		}
 		if err := s.load(ctx); err != nil {
 			return err
 		}
-		return s.separateUnits(ctx)
+		if before < versionOfViews {
+			return s.upgradeViews(ctx)
+		}
+		return nil
 	})
 	if err != nil {
 		return nil, err
@@ -136,29 +140,30 @@ func (s *Store) Close() error {
 	return errors.Join(failures...)
 }
 
-// migrate applies the pending migrations. It refuses a database that belongs to another network.
-func (s *Store) migrate(ctx context.Context) error {
+// migrate applies the pending migrations, and returns the schema version before them. It refuses a database that
+// belongs to another network.
+func (s *Store) migrate(ctx context.Context) (version int, err error) {
 	names, err := fs.Glob(s.options.migrations, "migrations/*.sql")
 	if err != nil {
-		return err
+		return 0, err
 	}
-	var tables, version int
+	var tables int
 	if err := s.conn.QueryRowContext(ctx, s.dialect.exists).Scan(&tables); err != nil {
-		return err
+		return 0, err
 	}
 	if tables > 0 {
 		var network string
 		err := s.conn.QueryRowContext(ctx, "SELECT schema_version, network_id FROM mirror").Scan(&version, &network)
 		if err != nil {
-			return fmt.Errorf("read the table mirror: %w", err)
+			return 0, fmt.Errorf("read the table mirror: %w", err)
 		}
 		if want := s.options.Network.String(); network != want {
-			return refused("the database mirrors network %s, but ledger.network_id is %s; use another database",
+			return 0, refused("the database mirrors network %s, but ledger.network_id is %s; use another database",
 				network, want)
 		}
 	}
 	if version > len(names) {
-		return &RefusedError{reason.New(reason.UnsupportedVersion,
+		return 0, &RefusedError{reason.New(reason.UnsupportedVersion,
 			"the database has schema version %d, but this build supports only versions up to %d", version, len(names))}
 	}
 	for _, name := range names[version:] {
@@ -167,16 +172,16 @@ func (s *Store) migrate(ctx context.Context) error {
 			err = s.exec(ctx, s.dialect.words.Replace(string(script)))
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
+			return 0, fmt.Errorf("%s: %w", name, err)
 		}
 	}
 	if o := s.options; tables == 0 {
-		return s.exec(ctx, `INSERT INTO mirror (schema_version, network_id, origin, development, blocks, ledger_blocks,
-			root, as_of_ns, from_ns, complete_from, complete_ns, dropped_through)
+		return version, s.exec(ctx, `INSERT INTO mirror (schema_version, network_id, origin, development, blocks,
+			ledger_blocks, root, as_of_ns, from_ns, complete_from, complete_ns, dropped_through)
 			VALUES ($1, $2, $3, $4, 0, 0, '', 0, $5, $6, $5, 0)`, len(names), o.Network.String(), o.Origin,
 			tlog.Development(o.Origin) != "", o.FromUnixNano, s.dialect.time(o.FromUnixNano))
 	}
-	return s.exec(ctx, "UPDATE mirror SET schema_version = $1", len(names))
+	return version, s.exec(ctx, "UPDATE mirror SET schema_version = $1", len(names))
 }
 
 // load reads the position, and refuses options that would leave a gap in the stored measurements.
@@ -234,6 +239,11 @@ func (s *Store) load(ctx context.Context) error {
 	}
 	return s.exec(ctx, `UPDATE mirror SET codes_from = (SELECT COALESCE(max(record) + 1, 0) FROM measurement_rows)
 		WHERE codes_from IS NULL`)
+}
+
+// Confirm stores that the database has every block that the ledger had at a time.
+func (s *Store) Confirm(ctx context.Context, atUnixNano int64) error {
+	return s.transact(ctx, func() error { return s.exec(ctx, "UPDATE mirror SET confirmed_ns = $1", atUnixNano) })
 }
 
 func fromText(unixNano int64) string {

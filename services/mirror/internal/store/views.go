@@ -19,6 +19,12 @@ import (
 var sharedColumns = []string{"record", "meter", "counter", "site", "lane", "captured_at", "captured_ns", "recorded_at",
 	"outcome", "as_of", "refusal", "caveats", "measured_text", "considered_text", "unit", "module"}
 
+// useColumn is shared too. It follows the columns that a view had when it gained it.
+const useColumn = "use"
+
+// versionOfViews is the schema version that last changed the definition of the instruments' views.
+const versionOfViews = 6
+
 // maxColumns keeps a view within the column limits of both databases. Any further values of a module appear only in
 // the view measurement_values.
 const maxColumns = 1000
@@ -50,15 +56,40 @@ func (s *Store) approve(ctx context.Context, st receipt.Stated) error {
 	if err != nil {
 		return err
 	}
-	if v.extendedBy == index {
-		return s.defineView(ctx, v)
+	if v.extendedBy != index {
+		return nil
 	}
-	// The view of an earlier build lists the approvals instead of joining the fields.
-	return s.renewView(ctx, v, "JOIN fields ")
+	return s.defineView(ctx, v)
+}
+
+// upgradeViews redefines the views of a database that was just migrated.
+func (s *Store) upgradeViews(ctx context.Context) error {
+	return s.eachView(ctx, func(v *view) error {
+		existing, err := s.texts(ctx, s.dialect.columns, v.name())
+		if err != nil {
+			return err
+		}
+		if slices.Contains(existing, useColumn) { // a value of that name, which PostgreSQL cannot rename by a replacement
+			if err := s.exec(ctx, "DROP VIEW "+v.name()); err != nil {
+				return fmt.Errorf("rename the column %s of the view %s: %w", useColumn, v.name(), err)
+			}
+		}
+		return s.defineView(ctx, v)
+	})
 }
 
 // separateUnits redefines the views that would otherwise have considered values of two units in one column.
 func (s *Store) separateUnits(ctx context.Context) error {
+	return s.eachView(ctx, func(v *view) error {
+		if !v.mixed {
+			return nil
+		}
+		return s.renewView(ctx, v, "fields unit_of")
+	})
+}
+
+// eachView calls visit with the plan of each instrument's view.
+func (s *Store) eachView(ctx context.Context, visit func(*view) error) error {
 	tables, err := s.tableUnits(ctx)
 	if err != nil {
 		return err
@@ -69,8 +100,8 @@ func (s *Store) separateUnits(ctx context.Context) error {
 	}
 	for _, instrument := range instruments {
 		v, err := s.planView(ctx, instrument, tables)
-		if err == nil && v.mixed {
-			err = s.renewView(ctx, v, "fields unit_of")
+		if err == nil {
+			err = visit(v)
 		}
 		if err != nil {
 			return err
@@ -120,7 +151,7 @@ func (v *view) add(f approval.Field, name, when string) {
 	i := slices.IndexFunc(v.columns, func(c column) bool { return c.field == f })
 	if i < 0 {
 		unique := name
-		for n := 2; slices.Contains(sharedColumns, unique) ||
+		for n := 2; unique == useColumn || slices.Contains(sharedColumns, unique) ||
 			slices.ContainsFunc(v.columns, func(c column) bool { return c.name == unique }); n++ {
 			unique = name + "_" + strconv.Itoa(n)
 		}
@@ -218,11 +249,18 @@ func (s *Store) defineView(ctx context.Context, v *view) error {
 		}
 		return len(existing)
 	}
-	slices.SortStableFunc(v.columns, func(a, b column) int { return position(a) - position(b) })
+	byPosition := func(a, b column) int { return position(a) - position(b) }
+	columns := slices.SortedStableFunc(slices.Values(v.columns), byPosition)
+	columns = append(columns[:min(len(columns), maxColumns)], column{name: useColumn})
+	slices.SortStableFunc(columns, byPosition)
 	var query strings.Builder
 	fmt.Fprintf(&query, s.dialect.view, v.name())
 	query.WriteString("SELECT m." + strings.Join(sharedColumns, ", m."))
-	for _, c := range v.columns[:min(len(v.columns), maxColumns)] {
+	for _, c := range columns {
+		if c.name == useColumn {
+			query.WriteString(",\n  m." + useColumn)
+			continue
+		}
 		fmt.Fprintf(&query, ",\n  CASE WHEN m.refusal IS NOT NULL THEN NULL%s END AS %q", c.cases, c.name)
 	}
 	fmt.Fprintf(&query, "\nFROM measurements m WHERE m.approval IN (SELECT record FROM approvals WHERE instrument = '%s')",

@@ -196,7 +196,8 @@ func (s *Store) measurement(ctx context.Context, e Entry, recorded any) error {
 	return nil
 }
 
-// interpret applies a national table, which may be nil, to a measurement.
+// interpret applies a national table, which may be nil, to a measurement. The summary withholds the considered value,
+// because the view decides whether it may be used.
 func interpret(m *receipt.Measurement, p *claim.Parameters, a *approval.Approval,
 	table *recordv1.NationalTable) (receipt.Summary, receipt.Facts) {
 	// The block is proven as a whole, so the receipt needs no proof.
@@ -208,7 +209,7 @@ func interpret(m *receipt.Measurement, p *claim.Parameters, a *approval.Approval
 
 // tooUncertain reports whether a measurement has no considered value because of its uncertainty.
 func tooUncertain(summary *receipt.Summary, facts receipt.Facts) bool {
-	if c := &summary.Considered; c.Table == nil || c.Considered != "" { // saves the assessment for most rows
+	if c := &summary.Considered; c.Table == nil || c.NotToBeUsed != "" { // saves the assessment for most rows
 		return false
 	}
 	return slices.Contains(receipt.Assess(facts).Caveats, receipt.CaveatTooUncertain)
@@ -221,7 +222,7 @@ type valueColumns struct {
 
 // valuesOf returns the value that the national table applies to or, without a considered value, the module's first.
 func (s *Store) valuesOf(summary *receipt.Summary) valueColumns {
-	if v, ok := summary.Considered.Value(); ok {
+	if v, ok := summary.Considered.Withheld(); ok {
 		return valueColumns{unit: s.text(v.Unit), scale: int64(v.Scale), considered: v.Number, consideredText: v.Text,
 			measuredText: summary.Considered.Measured}
 	}

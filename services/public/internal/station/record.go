@@ -87,7 +87,7 @@ func Check(q Question) Answer {
 			return Answer{Problem: "badKey", Detail: err.Error()}
 		}
 	}
-	report := charging.Verify(records, typed)
+	report := charging.VerifySignatures(records, typed) // the page states whose key it is separately
 	a := Answer{Verdict: report.Verdict, Records: len(records), Alone: len(report.Alone), Sessions: []Session{}}
 	for _, c := range report.Records {
 		switch {

@@ -48,7 +48,7 @@ lacre.bill = (() => {
     ["not measured", "noMeasurement"], ["no measurement", "noMeasurement"], ["not on the ledger", "noMeasurement"],
     ["refused", "refused"], ["a test signal", "canary"], ["recorded too late", "late"],
     ["measured twice", "measuredTwice"], ["the registers do not continue", "registersJump"],
-    ["the last interval was signed", "unfinished"],
+    ["the last interval was signed", "unfinished"], ["the meter reported error flags", "errorFlags"],
   ]);
 
   /** The assumptions that a bill file can have. Their ids are their text keys. */

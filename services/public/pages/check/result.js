@@ -275,6 +275,12 @@ lacre.result = (() => {
       lacre.said(`${s.approved.name} ${s.approved.version}`), ", ", lacre.said(s.approved.manufacturer)));
 
   /**
+   * Shortens the digests in a signer's reason. The list of objections has the whole text.
+   * @param {string} text
+   */
+  const abridged = (text) => text.replace(/\b([0-9a-f]{8})[0-9a-f]{56}\b/g, "$1…");
+
+  /**
    * Renders the first card: the outcome, the value to use and the reason.
    * @param {Answer} a
    * @param {Source} source
@@ -285,7 +291,8 @@ lacre.result = (() => {
     return el("section", { class: "card verdict " + state, id: "verdict", "data-outcome": found?.outcome },
       el("h2", { tabindex: "-1" }, headline(a)),
       el("div", { class: "answer" },
-        usable(a), found && lacre.assessment.reasons(found, a.instrument), why && el("p", { class: "why" }, why),
+        usable(a), found && lacre.assessment.reasons(found, a.instrument, abridged),
+        why && el("p", { class: "why" }, why),
         found && source === "file" && missing(found, stem), unusable(a),
         found && lacre.assessment.caveats(found, a.instrument)),
       a.existed && el("p", { class: "existed" },
@@ -305,7 +312,7 @@ lacre.result = (() => {
       text: `${names[mark.channel]}, ${say(mark.says)}: ${lacre.number(mark.at / g.rateHz * 1000, 2)} ms` }));
     return el("section", { class: "card" }, el("h2", null, g.title ? say(g.title) : t("signals")),
       g.text ? el("pre", { class: "record", tabindex: "0" }, g.text) : lacre.chart.lines({
-        title: t("signals"), height: 360, marks, x: { title: t("ms") }, y: { title: t("counts16") },
+        title: t("signals"), headed: !g.title, height: 360, marks, x: { title: t("ms") }, y: { title: t("counts16") },
         description: t("signalsText", { count: lacre.number(g.samples), channels: channels.length,
           marks: marks.map((mark) => mark.text).join(", ") || t("none") }),
         series: channels.map((points, i) => ({ name: names[i],

@@ -37,6 +37,9 @@ lacre.assessmentWords = lacre.words({
     tableUnproven: "The tolerance could not be checked",
     unsettled: "Not confirmed: the keys that signed this record have been replaced",
     unchallenged: "Genuine, and unchallenged as of {day}",
+    noValueFlags: "No value to use: the {device} reported error flags",
+    noValueUncertain: "No value to use: the measurement is too uncertain",
+    noValueTolerance: "No value to use: the tolerance could not be deducted",
     periodUnchallenged: "Unchallenged as of {day}",
     device: "meter",
     speedDevice: "meter",
@@ -63,7 +66,7 @@ lacre.assessmentWords = lacre.words({
 
     developmentNetwork: "Development network: no legal effect",
     clockNotSynchronised: "The {device}'s clock was not synchronised",
-    statusFlags: "The {device} reported error flags",
+    statusFlags: "The {device} reported error flags, so there is no value to use",
     importerOnly: "Only the importer checked the charging station's signature",
     countsOnly: "Only the conversion of counts to energy can be recomputed. The meter is trusted to have counted " +
       "correctly, and to have dated its intervals",
@@ -94,6 +97,9 @@ lacre.assessmentWords = lacre.words({
     tableUnproven: "Não foi possível conferir a tolerância",
     unsettled: "Autenticidade não confirmada: as chaves que assinaram este registro foram substituídas",
     unchallenged: "Medição autêntica, sem contestação até {day}",
+    noValueFlags: "Sem valor a usar: o {device} sinalizou erros",
+    noValueUncertain: "Sem valor a usar: a medição é incerta demais",
+    noValueTolerance: "Sem valor a usar: não foi possível descontar a tolerância",
     periodUnchallenged: "Sem contestação até {day}",
     device: "medidor",
     speedDevice: "radar",
@@ -120,7 +126,7 @@ lacre.assessmentWords = lacre.words({
 
     developmentNetwork: "Rede de testes: sem efeito legal",
     clockNotSynchronised: "O relógio do {device} não estava sincronizado",
-    statusFlags: "O {device} sinalizou erros",
+    statusFlags: "O {device} sinalizou erros; por isso, não há valor a usar",
     importerOnly: "Só quem importou os dados conferiu a assinatura da estação de recarga",
     countsOnly: "Só a conversão de pulsos em energia pode ser recalculada. A contagem dos pulsos e os horários dos " +
       "intervalos dependem da confiança no medidor",
@@ -186,6 +192,19 @@ lacre.assessment = (() => {
   const incomplete = (a) => a?.outcome === "unknown" || Boolean(a?.also?.includes("unknown"));
 
   /**
+   * Returns the text key of the headline of an unchallenged measurement that has no value to use.
+   * @param {Assessment} a
+   */
+  const obstacle = (a) => a.caveats?.includes("statusFlags") ? "noValueFlags" :
+    a.caveats?.includes("tooUncertain") ? "noValueUncertain" : "noValueTolerance";
+
+  /**
+   * Reports whether no statement objects to a value that must not be used all the same.
+   * @param {Assessment} a
+   */
+  const valueless = (a) => a.outcome === "unchallenged" && a.use === "none";
+
+  /**
    * Returns the line for one of the outcomes that apply.
    * @param {Assessment} a
    * @param {string} [instrument]
@@ -194,6 +213,9 @@ lacre.assessment = (() => {
   const line = (a, instrument, outcome = a.outcome) => {
     if (beyondEpoch(a) && ["forged", "uncheckable", "unknown"].includes(outcome)) {
       return t("beyondEpoch");
+    }
+    if (valueless(a)) {
+      return named(obstacle(a), instrument);
     }
     switch (outcome) {
       case "refused":
@@ -217,9 +239,10 @@ lacre.assessment = (() => {
    * Returns the signer's reason for the first objection, and the other outcomes that apply.
    * @param {Assessment} a
    * @param {string} [instrument]
+   * @param {(text: string) => string} [abridged] shortens the reason
    */
-  const reasons = (a, instrument) => [
-    a.objections?.[0].why ? el("p", null, t("why"), "“", lacre.said(a.objections[0].why), "”") : null,
+  const reasons = (a, instrument, abridged = (text) => text) => [
+    a.objections?.[0].why ? el("p", null, t("why"), "“", lacre.said(abridged(a.objections[0].why)), "”") : null,
     ...(a.also || []).map((outcome) => el("p", null, el("strong", null, line(a, instrument, outcome) + "."))),
   ];
 
@@ -245,7 +268,7 @@ lacre.assessment = (() => {
   const lacksTolerance = (a) => Boolean(a?.caveats?.includes("toleranceUnknown"));
 
   /** @param {Assessment} a */
-  const colour = (a) => lacksTolerance(a) ? "doubt" : colours[a.outcome];
+  const colour = (a) => valueless(a) ? "doubt" : colours[a.outcome];
 
   return { colour, device, line, reasons, caveats, periodLine, hours, unsettled, beyondEpoch, incomplete,
     lacksTolerance };

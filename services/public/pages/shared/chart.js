@@ -15,7 +15,13 @@ var lacre = lacre || {};
 /** @typedef {{x: number, y?: number, text: string, series?: number}} Mark a labelled vertical line with a dot at y;
  * series gives its colour */
 /** @typedef {{label: string, value: number, state?: "doubt" | "bad", hint?: string}} Bar */
-/** @typedef {{title: string, description: string, height?: number}} Chart */
+/**
+ * @typedef {object} Chart
+ * @property {string} title
+ * @property {string} description
+ * @property {number} [height]
+ * @property {boolean} [headed] a heading above the chart already shows the title
+ */
 /** @typedef {{from: number, to: number, start: number, end: number, axis: Axis}} Scale */
 
 lacre.chart = {
@@ -196,7 +202,7 @@ lacre.chart = {
    */
   figure(chart, width, height, parts, series) {
     const { el, svg } = lacre;
-    return el("figure", { class: "chart" }, el("figcaption", null, chart.title),
+    return el("figure", { class: "chart" }, !chart.headed && el("figcaption", null, chart.title),
       svg("svg", {
         viewBox: `0 0 ${width} ${height}`, role: "img", "aria-label": chart.title + ". " + chart.description,
       },
