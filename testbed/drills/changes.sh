@@ -56,7 +56,9 @@ systemctl() { # runs a page's service commands on this machine
 }
 lacre() { # the officer answers the prompts, and repeats nothing: the pages' order leaves only later lines awaited
   if [[ $* != *' --folder '* ]]; then "$bin/lacre" "$@"; return; fi
-  printf '%s\n' ${fingerprint:+"$fingerprint"} yes | "$bin/lacre" "$@" || [ "${PIPESTATUS[1]}" -eq 2 ]
+  local answers=()
+  if [[ $* == 'network sync '* || $* == 'node new '* ]]; then answers=(--yes --revoke-gateway); fi
+  "$bin/lacre" "$@" "${answers[@]}" <<<"${fingerprint:-}" || [ $? -eq 2 ]
 }
 applies() { # applies WHO ORGANISATION: whether a line that ends in "# at the WHO" is for an organisation
   case $1 in

@@ -74,11 +74,12 @@ block() { # block HEADING N [LANGUAGE]: the Nth block of the pages directly belo
   ' "${pages[@]}"
 }
 # run ORGANISATION HEADING N [EXIT CODE]: runs the lines of a block that apply to the organisation. They run at a
-# terminal while $terminal is set, and otherwise read $typed.
+# terminal while $terminal is set, and otherwise read $typed. A line that asks for "yes" gets --yes instead.
 run() {
   local text code=0 shell=(bash -euo pipefail -c)
   text=$(block "$2" "$3" | sed -n "${line:-}p" | sed -E "/# at the /{/# at the ($1|others)\$/!d}")
   [ -n "$text" ] || return 0
+  if [ "${typed:-}" = yes ]; then text=$(sed -E 's/lacre (network sync|node new) /&--yes /' <<<"$text"); fi
   if [ -n "${terminal:-}" ]; then
     shell+=("$(declare -f at_terminal)"'; at_terminal "$@" </dev/null' - "${shell[@]}")
   fi

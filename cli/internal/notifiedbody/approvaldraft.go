@@ -71,8 +71,9 @@ name and version are read from the module.
 
 The module runs on test signals first. If its results do not match the schema,
 no draft is written. The test report is checked as by "lacre approval verify".
-If it does not show that this module passed, or the fuel limit is too low for a
-tested input, the command asks at a terminal and warns in a script.
+A first approval is refused if the type test failed or was inconclusive. The
+command asks about such a renewal, about a report that cannot be checked or
+tested no accuracy, and about a fuel limit that is too low for a tested input.
 
 --renew drafts a renewal of an existing approval, signed or unsigned. A renewal
 can change the endorsement policy, the end of validity, the test report and the
@@ -94,6 +95,7 @@ start that is still ahead. A different module needs a new approval.`,
 	d.OfflineFlags(c, "module", 1)
 	d.termFlags(c.Flags())
 	d.fitting.Flags(c.Flags())
+	d.Answers.ReportFlags(c.Flags())
 	f := c.Flags()
 	f.Lookup("recording").Usage = "file or folder with the report's recordings and reference table; with --rate, " +
 		"an additional input for the schema check (repeat)"

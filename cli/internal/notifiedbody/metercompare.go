@@ -82,8 +82,8 @@ The measurements are either:
 The table needs a column "file", "counter" or "time", and a column of values, such
 as "reference (km/h)". The reference's expanded uncertainty U (k = 2) comes from a
 column "uncertainty" or from --uncertainty. Give the permissible error with
---permissible or --table. The default, with a warning, is the deduction in the
-meter's national table, which may be wider than the limit for a verification.
+--permissible, or with --table if it has bands. It is the limit for this test, and
+not what the meter's national table deducts for fines.
 
   pass          |error| + U is at most the permissible error
   fail          |error| - U exceeds the permissible error
@@ -102,7 +102,7 @@ command that drafts its suspension is printed.
 
 Exit code: 0 every reference value passed; 1 one failed; 2 none failed, but one was
 inconclusive or could not be judged.`,
-		Example: `  lacre meter compare my-meter --reference radar.csv --uncertainty "0.5 km/h" --zone America/Sao_Paulo --out report.html
+		Example: `  lacre meter compare my-meter --reference radar.csv --uncertainty "0.5 km/h" --permissible "3 km/h" --zone America/Sao_Paulo --out report.html
   lacre meter compare --module energy recordings --rate 4000 --reference bench.xlsx --value power --permissible 1%
   lacre meter compare --module scale.wasm --schema scale.json trucks --rate 100 --scale 1 --reference weights.csv --permissible "20 kg" --json`,
 		RunE: func(c *cobra.Command, args []string) error {
@@ -119,7 +119,7 @@ inconclusive or could not be judged.`,
 	m.trust.Flags(c)
 	f, o := c.Flags(), &m.options
 	m.declareReference(f)
-	f.StringVar(&m.table, "table", "", "`file` of a national table that gives the permissible error")
+	f.StringVar(&m.table, "table", "", "`file` with bands of permissible errors, in the form of a national table")
 	f.BoolVar(&o.Consistency, "consistency", false, "also test the errors against the stated uncertainties")
 	f.StringVar((*string)(&o.By), "by", "", "pair a meter's measurements by \"counter\" or \"time\" (default: "+
 		"from the table)")

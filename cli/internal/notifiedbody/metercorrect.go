@@ -19,6 +19,8 @@ type meterCorrect struct {
 	order  correct.Order
 	right  drafting.Certificate
 	report string
+
+	also, keep []uint
 }
 
 // NewMeterCorrect returns the command "lacre meter correct".
@@ -51,6 +53,10 @@ The other flags depend on what is being corrected:
   the registration's       --reason gives the correct text
   text, such as its model
 
+Each change of parameters copies the other fields, so the statements before and
+after N may have the same wrong value. Decide about each of them: --also corrects
+it too, and --keep confirms that the value was right in its period.
+
 A report of a compromised key cannot be corrected. If a seal really was broken,
 use "lacre meter status resealed" instead.`,
 		Example: `  lacre meter correct my-meter --statement 3 --reason "the seal of another meter was broken" --out correction.json
@@ -68,6 +74,8 @@ use "lacre meter status resealed" instead.`,
 	f := c.Flags()
 	f.Uint64Var(&k.order.Number, "statement", 0, "number of the wrong statement in \"lacre meter history\"")
 	f.Uint64Var(&k.order.Right, "right", 0, "number of the statement with the correct parameters")
+	f.UintSliceVar(&k.also, "also", nil, "`numbers` of the statements that have the same mistake, to correct them too")
+	f.UintSliceVar(&k.keep, "keep", nil, "`numbers` of the neighbouring statements in which the same value was right")
 	f.StringVar(&k.right.Number, "certificate", "", "`number` of the correct verification certificate")
 	f.StringVar(&k.report, "report", "", reportHelp)
 	base.MomentVar(f, &k.right.FromUnixNano, "from", "first capture time that the correct certificate covers")
@@ -76,12 +84,19 @@ use "lacre meter status resealed" instead.`,
 		"`description` of the mistake, recorded on the ledger; at most 256 bytes")
 	k.declare(f)
 	k.Answers.DelayFlag(f)
-	base.RareExcept(c, "statement", "reason", "certificate", "from", "until", "parameter", "out", "network")
+	base.RareExcept(c, "statement", "reason", "certificate", "from", "until", "parameter", "also", "keep", "out",
+		"network")
 	return c
 }
 
 func (k *meterCorrect) draft(ctx context.Context, a *base.App, desk *drafting.Desk,
 	given func(flag string) bool) (_ *drafting.Draft, err error) {
+	for _, number := range k.also {
+		desk.Neighbours.Also = append(desk.Neighbours.Also, uint64(number))
+	}
+	for _, number := range k.keep {
+		desk.Neighbours.Keep = append(desk.Neighbours.Keep, uint64(number))
+	}
 	if slices.ContainsFunc([]string{"parameter", "values", "module", "rate", "site", "latitude", "longitude", "lane",
 		"seal", "table", "at"}, given) {
 		if slices.ContainsFunc([]string{"right", "certificate", "report", "from", "until"}, given) {

@@ -45,7 +45,7 @@ func CheckEnrolments(reports []Report, e attestation.Examiner) (first error) {
 // reports returns the reports of a review, and the error of CheckEnrolments.
 func (o *Office) reports(v *review) ([]Report, error) {
 	all := Reports(o.Inbox, v.batch, v.uploads()...)
-	return all, CheckEnrolments(all, o.Examiner)
+	return all, cmp.Or(CheckEnrolments(all, o.Examiner), CheckComparisons(all))
 }
 
 // enrol checks the form's enrolment, and adds its keys to the form's table. The enrolment becomes the form's report.

@@ -52,12 +52,12 @@ func TestEverySignerChecksTheEnrolment(t *testing.T) {
 	}
 
 	check(t, key.Enrol(f, challenges[:2]...))
-	report := comparisonReport("inconclusive", "chipped")
+	report := "<p>a laboratory's certificate"
 	draft := author.registration("chipped", attach(f), "report@r.html="+report)
 	author.do("cannot leave it", draft.path)
 	author.do("Put in the inbox", draft.path, "action=save", "key=0", "share=yes")
 	review := second.do("cannot leave it", second.firstInInbox().path)
-	second.do("the comparison was inconclusive", review.path)
+	second.do("its verdict and its meter were not checked", review.path)
 	for i, want := range []string{digest.Plain(f.Encode()).String(), report, string(f.Encode())} {
 		second.do(want, reportLink.FindAllString(review.body, -1)[i])
 	}

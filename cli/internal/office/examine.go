@@ -39,8 +39,8 @@ var judging = []field{text("uncertainty"), text("permissible"), text("reference-
 
 // examinations are the forms that draft no statement.
 var examinations = []*form{
-	{"compare", examining, slices.Concat([]field{meter, upload("reference").must()}, judging[:2],
-		[]field{tick("deduction")}, judging[2:], []field{choice("by", among("by.", "counter", "time")), text("zone"),
+	{"compare", examining, slices.Concat([]field{meter, upload("reference").must(), judging[0], judging[1].must()},
+		judging[2:], []field{choice("by", among("by.", "counter", "time")), text("zone"),
 			choice("date-order", among("order.", "day-first", "month-first")), text("tolerance"), text("clock-offset")}),
 		compare},
 	{"compare-recordings", examining, slices.Concat([]field{{Name: "recordings", Type: "files", Required: true},
@@ -176,9 +176,6 @@ func compare(s *submission) (string, error) {
 		if options.NationalTable, err = nationaltable.Read(path); err != nil {
 			s.refused("table-file", err)
 		}
-	}
-	if s.has("deduction") && (options.Permissible == "") == (s.text("deduction") == "") {
-		s.fault("permissible", "fault.limit")
 	}
 	run := s.compareMeter
 	if len(s.files["recordings"]) > 0 {

@@ -50,22 +50,16 @@ func TestExaminerChoosesTheLimit(t *testing.T) {
 		return e.do(want, "form/compare",
 			append(limit, "meter=m-1", "uncertainty=100 g", "reference@a.csv=counter,mass (g)\n1,22567\n")...)
 	}
-	compared("Either enter the limit")
-	compared("Either enter the limit", "permissible=3 kg", "deduction=on")
-	if failed := compared("Failed · mean error +6.0 kg", "permissible=3 kg"); strings.Contains(failed.body, "deduction") {
-		t.Error("a warning although the examiner gave the limit")
-	}
-	passed := compared("Passed · mean error +6.0 kg", "deduction=on")
-	e.do("Enter that limit in “Permissible error”", passed.path)
-	e.do("The permissible error is the national table's deduction", passed.path+"?view&url=https://radar.example")
+	compared("This field is required")
+	compared("Failed · mean error +6.0 kg", "permissible=3 kg")
+	passed := compared("Passed · mean error +6.0 kg", "permissible=7 kg")
 	saved := e.do("https://radar.example/meters/?id=m-1", passed.path+"?url=https://radar.example")
 	if !strings.Contains(saved.header.Get("Content-Disposition"), "certificate.html") {
 		t.Errorf("the certificate is saved with %v", saved.header)
 	}
 	e.do("Enter an address", passed.path+"?url=javascript:alert(1)")
 	e.do("Tarefas", "tasks?lang=pt-BR")
-	passed = compared("Aprovado · erro médio +6,0 kg", "deduction=on")
-	e.do("O erro admissível é o desconto da tabela nacional", passed.path)
+	compared("Aprovado · erro médio +6,0 kg", "permissible=7 kg")
 }
 
 func TestDemandedRefusalsAreShown(t *testing.T) {

@@ -2,9 +2,12 @@ package office
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -18,6 +21,7 @@ import (
 	"github.com/lacre-metrology/lacre/operate/correct"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/nationaltable"
+	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
 // The groups of forms. The forms in the group "examining" draft no statement.
@@ -40,6 +44,7 @@ var (
 	placement    = within("site", text("site"), text("lane"), text("seal"), text("latitude"), text("longitude"),
 		text("table"))
 	moduleSource = []field{choice("built-in", builtInModules), upload("module-file")}
+	neighbours   = []field{text("also"), text("keep")}
 	doubting     = []field{text("from"), text("until"), tick("none"), reason.must()}
 )
 
@@ -73,9 +78,10 @@ var forms = append([]*form{
 		placement,
 		within("parameters", schemaFields, text("rate")),
 		within("change", text("at"), reason.must()),
+		within("change", neighbours...),
 	), oneMeter},
-	{"correct", incidents, []field{meter, text("statement").must(), reason.must(), text("right"), text("certificate"),
-		text("from"), text("until")}, correction},
+	{"correct", incidents, slices.Concat([]field{meter, text("statement").must(), reason.must(), text("right")},
+		neighbours, []field{text("certificate"), text("from"), text("until")}), correction},
 	{"doubt", incidents, slices.Concat([]field{meter, text("statement")}, doubting), doubt},
 
 	{"approve", software, slices.Concat(moduleSource, []field{upload("test-report").must(),
@@ -111,7 +117,7 @@ func oneMeter(s *submission) (string, error) {
 				s.fault(f.Name, "fault.reason")
 			}
 			add(f.Name, named)
-		case f.Name == "statement" || f.Name == carryDoubts.Name: // not a column
+		case slices.Contains([]string{"statement", "also", "keep", carryDoubts.Name}, f.Name): // not a column
 		case f.Type != "file" && s.text(f.Name) != "":
 			add(s.cell(f))
 		}
@@ -147,10 +153,11 @@ func correction(s *submission) (string, error) {
 		Reason: s.text("reason")}
 	right := drafting.Certificate{Number: s.text("certificate"), FromUnixNano: s.unixNano("from"),
 		UntilUnixNano: s.unixNano("until")}
+	desk := s.correcting()
 	if err := s.parsed(); err != nil {
 		return "", err
 	}
-	return s.drafted(s.desk.DraftCorrection(s.Context(), order, right))
+	return s.drafted(desk.DraftCorrection(s.Context(), order, right))
 }
 
 const correctParameters = "correct-parameters"
@@ -192,10 +199,46 @@ func (s *submission) draftCorrected(t drafting.Batch) (string, error) {
 	}
 	mistake := drafting.Mistake{Meter: s.meterID(), Statement: s.number("statement"), Reason: s.text("reason"),
 		AtUnixNano: s.unixNano("at")}
+	desk := s.correcting()
 	if err := s.parsed(); err != nil {
 		return "", err
 	}
-	return s.drafted(s.desk.DraftCorrectedRow(s.Context(), mistake, t.Rows))
+	return s.drafted(desk.DraftCorrectedRow(s.Context(), mistake, t.Rows))
+}
+
+// correcting returns a desk with the form's decisions about the neighbours of a wrong statement.
+func (s *submission) correcting() *drafting.Desk {
+	desk := *s.desk
+	desk.Neighbours = drafting.Neighbours{Also: s.statementNumbers("also"), Keep: s.statementNumbers("keep")}
+	desk.User = corrector{s}
+	return &desk
+}
+
+// statementNumbers returns the numbers in a field, which are separated by commas or spaces. It records a fault.
+func (s *submission) statementNumbers(name string) (numbers []uint64) {
+	for word := range strings.FieldsSeq(strings.ReplaceAll(s.text(name), ",", " ")) {
+		number, err := strconv.ParseUint(word, 10, 64)
+		if err != nil {
+			s.fault(name, "fault.statement-numbers")
+			return nil
+		}
+		numbers = append(numbers, number)
+	}
+	return numbers
+}
+
+// A corrector is the user of a correction's form. The drafter decides about each neighbour, and not a later signer.
+type corrector struct{ *submission }
+
+// Ask implements drafting.User.
+func (c corrector) Ask(questions []statement.Question) error {
+	if !slices.ContainsFunc(questions, drafting.IsAboutNeighbour) {
+		return c.submission.Ask(questions)
+	}
+	for _, q := range questions {
+		c.refused("also", errors.New(q.Text))
+	}
+	return errFaults
 }
 
 func doubt(s *submission) (string, error) {

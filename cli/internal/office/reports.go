@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"path"
@@ -38,14 +39,15 @@ type Report struct {
 	Meter   string // empty for the test report of an approval
 	Content []byte // has the digest; nil if no such file was found
 	Warning string
+	refusal error // why the report cannot support its statement
 
 	Enrolment bool     // the document is a meter's enrolment
 	Cover     bool     // the document only names a report and an enrolment, which follow it
 	Findings  []string // see CheckEnrolments and drafting.ReportCheck
 	subject   attestation.Subject
 
-	Objections []string           // to the approval; a review asks about them
-	terms      *approval.Approval // the approval that names the report, if any
+	Objections []statement.Question // to the approval; a review asks about them
+	terms      *approval.Approval   // the approval that names the report, if any
 }
 
 // Reports returns the reports that statements name. It looks at the uploads, and then in an untrusted folder and its
@@ -86,8 +88,8 @@ func Reports(folder string, b batch.Batch, uploads ...[]byte) (all []Report) {
 		} else if _, err := enrolment.Parse(r.Content); err == nil || r.Enrolment {
 			r.Enrolment = true
 		} else if r.Meter != "" {
-			if r.Warning, err = supports(r.Content, r.Meter, suspends); err != nil {
-				r.Warning = err.Error()
+			if r.Warning, r.refusal = supports(r.Content, r.Meter, suspends); r.refusal != nil {
+				r.Warning = r.refusal.Error()
 			}
 		}
 		return r
@@ -148,10 +150,22 @@ func supports(report []byte, meter string, suspends bool) (warning string, err e
 	switch warning, err = comparison.Supports(report, meter); {
 	case suspends && errors.Is(err, comparison.ErrFailed):
 		return "", nil
+	case suspends && errors.Is(err, comparison.ErrInconclusive):
+		return "the comparison was inconclusive", nil
 	case suspends && err == nil:
 		return cmp.Or(warning, "the comparison passed, so the report does not support a suspension"), nil
 	}
 	return warning, err
+}
+
+// CheckComparisons returns an error if a report cannot support its statement, such as a comparison that did not pass.
+func CheckComparisons(reports []Report) error {
+	for _, r := range reports {
+		if r.refusal != nil {
+			return fmt.Errorf("meter/%s: %w", r.Meter, r.refusal)
+		}
+	}
+	return nil
 }
 
 // uploads returns the documents of a draft that are not in the inbox yet.

@@ -33,9 +33,9 @@ func TestEverySignerSeesTheReport(t *testing.T) {
 	inbox := t.TempDir()
 	author, signer := start(t, inbox), start(t, inbox)
 	author.do(recorded, author.registration("reported").path, "action=sign", "key=0")
-	report, now := comparisonReport("inconclusive", "reported"), time.Now().UTC()
+	report, now := "<p>a laboratory's certificate", time.Now().UTC()
 	stored := filepath.Join(inbox, dropfolder.Reports, digest.Plain([]byte(report)).String())
-	draft := author.do("the comparison was inconclusive", "form/verified", "meter=reported", "certificate=C/reported-2",
+	draft := author.do("its verdict and its meter were not checked", "form/verified", "meter=reported", "certificate=C/reported-2",
 		"from="+now.AddDate(0, 1, 0).Format(time.DateOnly), "until="+now.AddDate(1, 0, 0).Format(time.DateOnly),
 		"report@r.html="+report)
 	author.do("measurements that are not public", draft.path)
@@ -47,7 +47,7 @@ func TestEverySignerSeesTheReport(t *testing.T) {
 	author.do("Put in the inbox", draft.path, "action=save", "key=0", "share=yes")
 
 	review := signer.firstInInbox()
-	link := reportLink.FindString(signer.do("the comparison was inconclusive", review.path).body)
+	link := reportLink.FindString(signer.do("its verdict and its meter were not checked", review.path).body)
 	got := signer.do(report, link+"?view")
 	for name, want := range map[string]string{"Content-Disposition": "attachment", "X-Content-Type-Options": "nosniff",
 		"Content-Security-Policy": "sandbox", "Content-Type": "application/octet-stream"} {

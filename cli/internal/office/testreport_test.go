@@ -43,9 +43,7 @@ func (e *examiner) approval(want, report string) answer {
 
 func TestEverySignerIsAskedAboutABadTestReport(t *testing.T) {
 	for _, c := range []struct{ report, english, portuguese string }{
-		{simulatedReport("interval", false), "not all criteria were met", "nem todos os critérios"},
 		{simulatedReport("energy", true), "the report is about module", "mas a aprovação é para"},
-		{comparisonReport("fail", "m"), "reference values failed", "declara reprovação"},
 		{"any file", "so it cannot be checked", "não pode ser conferido"},
 	} {
 		inbox := t.TempDir()
@@ -75,6 +73,30 @@ func TestEverySignerIsAskedAboutABadTestReport(t *testing.T) {
 			t.Errorf("%s: %d files were signed after the answer, want 1", c.english, n)
 		}
 	}
+}
+
+func TestAModuleThatHasNotPassedIsNotDrafted(t *testing.T) {
+	e := start(t, t.TempDir())
+	for want, report := range map[string]string{
+		"not all criteria were met": simulatedReport("interval", false),
+		"reference values failed":   comparisonReport("fail", "m"),
+		"the test was inconclusive": comparisonReport("inconclusive", "m"),
+	} {
+		if got := e.approval(want, report); strings.Contains(got.path, "review") {
+			t.Errorf("%s: it was drafted as %s", want, got.path)
+		}
+	}
+	e.do("Tarefas", "tasks?lang=pt-BR")
+	e.approval("nem todos os critérios", simulatedReport("interval", false))
+	e.approval("só é aprovado depois de passar", simulatedReport("interval", false))
+}
+
+func textsOf(c drafting.ReportCheck) []string {
+	texts := slices.Clone(c.Findings)
+	for _, q := range c.Objections {
+		texts = append(texts, q.Text)
+	}
+	return texts
 }
 
 func TestAPassedTestReportNeedsNoAnswer(t *testing.T) {
@@ -128,7 +150,12 @@ func TestFindingsOnATypeTestAreInPortuguese(t *testing.T) {
 			if sound := i == 0 && want == labtest.Passed; sound != (len(checked.Objections) == 0) {
 				t.Errorf("%s, approval %d: the objections are %q", want, i, checked.Objections)
 			}
-			for _, text := range slices.Concat(checked.Findings, checked.Objections) {
+			unsuccessful := i < 3 && (want == labtest.Failed || want == labtest.Inconclusive)
+			refuses := func(q statement.Question) bool { return q.Answer == drafting.FailedTest }
+			if slices.ContainsFunc(checked.Objections, refuses) != unsuccessful {
+				t.Errorf("%s, approval %d: got %+v, want a failed test %t", want, i, checked.Objections, unsuccessful)
+			}
+			for _, text := range textsOf(checked) {
 				if languages()[1].translate("type test of pump 1.0.0: " + text).English {
 					t.Errorf("in English: %s", text)
 				}
@@ -143,7 +170,7 @@ func TestFindingsOnASchemaAreInPortuguese(t *testing.T) {
 		{Name: "begun_at", Unit: "s since 1970"}, {Name: "begun_at", Unit: "s since 1970", Scale: -3}} {
 		terms := &approval.Approval{Schema: approval.Schema{Values: []approval.Field{{Name: "volume", Unit: "L"}, field}}}
 		objections := drafting.CheckTestReport(nil, terms).Objections
-		text := objections[len(objections)-1]
+		text := objections[len(objections)-1].Text
 		if !strings.Contains(text, field.Name) || languages()[1].translate("type test of pump 1.0.0: "+text).English {
 			t.Errorf("%+v: %s", field, text)
 		}
@@ -168,7 +195,7 @@ func TestFindingsOnRefusalsValuesAndRerunsAreInPortuguese(t *testing.T) {
 	if len(checked.Objections) != 3 || !strings.Contains(checked.Findings[0], "every demanded refusal") {
 		t.Errorf("got %q", checked)
 	}
-	for _, text := range slices.Concat(checked.Findings, checked.Objections) {
+	for _, text := range textsOf(checked) {
 		if languages()[1].translate("type test of pump 1.0.0: " + text).English {
 			t.Errorf("in English: %s", text)
 		}

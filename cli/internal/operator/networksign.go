@@ -2,7 +2,6 @@ package operator
 
 import (
 	"crypto"
-	"errors"
 
 	"github.com/spf13/cobra"
 
@@ -19,7 +18,7 @@ func newNetworkSign(a *base.App) *cobra.Command {
 		Long: `Checks and shows the draft, then asks for the network id, which is the digest of
 what you sign. Get the id from the drafter separately from the file. The command
 then signs the configuration and the registrations of your organisation's nodes
-with the root key. It works offline.
+with the root key. It works offline. A script gives the id with --digest.
 
 Give --member to refuse a draft that altered your member file. Write down the
 network id: later steps are checked against it.`,
@@ -46,10 +45,7 @@ network id: later steps are checked against it.`,
 			if err := printDraft(a, d); err != nil {
 				return err
 			}
-			err = a.Confirm(digest, d.NetworkID().String())
-			if errors.Is(err, base.ErrNoDigest) && !a.OnTerminal() { // non-interactive callers continue, for compatibility
-				a.Say("NOT COMPARED: the draft was not checked against the expected network id; give --digest HEX")
-			} else if err != nil {
+			if err := a.Confirm(digest, d.NetworkID().String()); err != nil {
 				return err
 			}
 			var organisation string

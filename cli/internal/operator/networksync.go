@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/internal/network/foldersync"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/recovery"
@@ -20,6 +21,7 @@ type syncFlags struct {
 	folderPath    string
 	keys          base.Signing
 	fingerprint   string
+	answers       statements.Answered
 	organisations []string     // given only to draft a founding
 	terms         networkDraft // given only to draft a founding
 	adminPorts    []string
@@ -44,7 +46,8 @@ updates DIR as "lacre network learn" does.
 It also brings in the nodes of a joining organisation or of
 "lacre node new --folder". It registers them, drafts the change that adds a
 replica to the quorum, and revokes the nodes that they replace. It shows each
-statement, and signs after "yes". It waits up to --timeout for a new replica.
+statement, and asks before it signs. A script needs --yes, and --revoke-gateway
+to revoke a gateway. It waits up to --timeout for a new replica.
 
 With --lost, it recovers a network without a quorum (docs/operate/incidents.md).
 
@@ -65,12 +68,13 @@ awaited.`,
 	s.recovery.declare(c)
 	s.target.Patience.Flags(c)
 	f := c.Flags()
+	s.answers.OperatorFlags(f)
 	f.StringVar(&s.folderPath, "folder", "", "`folder` that the organisations share")
 	f.StringSliceVar(&s.organisations, "organisations", nil, "draft a network of these organisations: ID,ID,..")
 	f.StringVar(&s.fingerprint, "fingerprint", "", "40 `digits` that the drafter read out to you (default: prompt)")
 	f.StringArrayVar(&s.adminPorts, "admin", nil, "ID=HOST:PORT of a node's admin port, as in \"lacre init\" (repeat)")
 	base.Rare(c, choiceFlags...)
-	base.Rare(c, "passphrase-file", "signer", "timeout", "admin")
+	base.Rare(c, "passphrase-file", "signer", "timeout", "admin", "revoke-gateway")
 	base.OnlyWith(c, "organisations", slices.Concat(limitFlags, choiceFlags)...)
 	return c
 }
@@ -79,7 +83,7 @@ func runNetworkSync(ctx context.Context, a *base.App, s *syncFlags) error {
 	if err := s.check(); err != nil {
 		return err
 	}
-	run, err := foldersync.Open(newSyncDesk(a, &s.target, s.folderPath, s.keys))
+	run, err := foldersync.Open(newSyncDesk(a, &s.target, s.folderPath, s.keys, s.answers))
 	if err != nil {
 		return err
 	}

@@ -29,8 +29,9 @@ import (
 
 // enlist implements `node new --enlist`: it creates the ledger of each new replica, registers the new nodes, and
 // revokes the nodes that are being replaced. It skips what an earlier run has done.
-func enlist(ctx context.Context, a *base.App, dir string, root crypto.Signer, added []*founding.Member,
+func enlist(ctx context.Context, user operatorUser, dir string, root crypto.Signer, added []*founding.Member,
 	replaced []string) error {
+	a := user.App
 	book, err := founding.ReadBook(dir)
 	if err != nil {
 		return err
@@ -79,9 +80,9 @@ func enlist(ctx context.Context, a *base.App, dir string, root crypto.Signer, ad
 				"\"lacre node revoke\"", id)
 			continue
 		}
-		agreed, err := agreesToRevoke(a, old)
+		agreed, err := agreesToRevoke(user, old)
 		if err != nil {
-			return err
+			return fmt.Errorf("%s is not revoked: %w", id, err)
 		}
 		if !agreed {
 			a.Say("%s is not revoked: run this command again when its meters know the new gateway", id)
@@ -98,16 +99,12 @@ func enlist(ctx context.Context, a *base.App, dir string, root crypto.Signer, ad
 	return nil
 }
 
-// agreesToRevoke warns before a gateway is revoked, and asks the user if there is a terminal.
-func agreesToRevoke(a *base.App, old history.Node) (bool, error) {
+// agreesToRevoke asks the user before a gateway is revoked.
+func agreesToRevoke(user operatorUser, old history.Node) (bool, error) {
 	if old.Role != history.RoleName(recordv1.Role_ROLE_GATEWAY) {
 		return true, nil
 	}
-	a.Say("warning: %s", foldersync.GatewayRevocationWarning(old.ID))
-	if !a.OnTerminal() {
-		return true, nil
-	}
-	return a.AskYes("Type yes to revoke " + old.ID + " now: ")
+	return user.agrees([]statement.Question{foldersync.GatewayRevocation(old.ID)})
 }
 
 // ledgerNode returns a node of the certified ledger. It returns the zero value if there is none or no replica answers.

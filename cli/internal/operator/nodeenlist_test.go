@@ -27,7 +27,8 @@ func TestAGatewayIsRevokedAtATerminalOnlyAfterYes(t *testing.T) {
 			t.Fatal(err)
 		}
 		var said strings.Builder
-		got, err := agreesToRevoke(&base.App{In: terminal, Err: &said}, history.Node{ID: "old", Role: c.role})
+		user := operatorUser{App: &base.App{In: terminal, Err: &said}}
+		got, err := agreesToRevoke(user, history.Node{ID: "old", Role: c.role})
 		if got != c.want || err != nil || strings.Contains(said.String(), "Type yes") != (c.role == "gateway") {
 			t.Errorf("%s, %q: got %t, %v, and %q", c.role, c.typed, got, err, said.String())
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
+	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/internal/network/foldersync"
 	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
@@ -30,6 +31,7 @@ type nodeNew struct {
 	network, networkID string
 	medium, folder     string
 	register           bool
+	answers            statements.Answered
 }
 
 func newNodeNew(a *base.App) *cobra.Command {
@@ -54,9 +56,11 @@ organisation. If DIR has only the organisation's member file and keys, give
 
 --enlist registers the nodes without a folder, creates a replica's data
 directory ("lacre ledger join"), and revokes the nodes of --replaces, except a
-replica that is still in the quorum. Before it revokes a gateway, it asks at a
-terminal, and otherwise warns. If no approval service answers, a replica in DIR
-submits the registrations.
+replica that is still in the quorum. If no approval service answers, a replica in
+DIR submits the registrations.
+
+The command asks before it revokes a gateway and, with --folder, before it
+signs. A script answers with --revoke-gateway and --yes.
 
 If the command is interrupted or fails, run it again. It keeps the nodes that it
 has made, and does what is left.
@@ -78,6 +82,7 @@ Exit code with --folder: 2 while something is awaited.`,
 	})
 	f := c.Flags()
 	n.key.Flags(f)
+	n.answers.OperatorFlags(f)
 	base.NetworkVar(c, &n.network, "`directory` that \"lacre network assemble\" wrote, if DIR has joined no "+
 		"network yet (default with --network-id: $"+base.NetworkVariable+")")
 	base.DigestVar(f, &n.networkID, "network-id", "with --network: the expected id of the network")
@@ -88,7 +93,8 @@ Exit code with --folder: 2 while something is awaited.`,
 	f.BoolVar(&n.register, "enlist", false, "also register the nodes, and revoke those that they replace")
 	f.StringVar(&n.folder, "folder", "", "shared `folder` through which \"lacre network sync\" continues")
 	n.nodes.flags(f, "ID=", "")
-	base.Rare(c, "passphrase-file", "signer", "network", "network-id", "learn", "enlist")
+	base.Rare(c, "passphrase-file", "signer", "network", "network-id", "learn", "enlist", "revoke-gateway")
+	base.OnlyWith(c, "folder", "yes")
 	base.IgnoredWith(c, "folder", "learn", "enlist")
 	base.OnlyWith(c, "network", "network-id")
 	return c
@@ -148,7 +154,7 @@ func runNodeNew(ctx context.Context, a *base.App, order *nodeNew, dir string) er
 		if !order.register {
 			return nil
 		}
-		if err := enlist(ctx, a, dir, root, added, order.replaces); err != nil {
+		if err := enlist(ctx, operatorUser{a, order.answers}, dir, root, added, order.replaces); err != nil {
 			return remedy.With(err, "the nodes' files are written; correct that and run this command again. "+
 				"If the network has lost its approval service, see "+
 				"docs/operate/incidents.md#no-approval-service-is-left")
@@ -162,7 +168,8 @@ func (order *nodeNew) runWithFolder(ctx context.Context, a *base.App, dir string
 	if err := order.key.Check(); err != nil {
 		return err
 	}
-	run, err := foldersync.Open(newSyncDesk(a, &base.Target{Dir: dir}, order.folder, order.key.Signing()))
+	run, err := foldersync.Open(newSyncDesk(a, &base.Target{Dir: dir}, order.folder, order.key.Signing(),
+		order.answers))
 	if err != nil {
 		return err
 	}

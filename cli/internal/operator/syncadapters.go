@@ -28,6 +28,7 @@ import (
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/signers"
+	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
@@ -35,7 +36,8 @@ import (
 // This file connects the protocol of the shared folder to the command line.
 
 // newSyncDesk returns the desk of the organisation whose directory target names.
-func newSyncDesk(a *base.App, target *base.Target, folderPath string, keys base.Signing) foldersync.Desk {
+func newSyncDesk(a *base.App, target *base.Target, folderPath string, keys base.Signing,
+	answers statements.Answered) foldersync.Desk {
 	return foldersync.Desk{
 		Dir:     target.Dir,
 		Folder:  diskFolder{a, folderPath},
@@ -43,8 +45,24 @@ func newSyncDesk(a *base.App, target *base.Target, folderPath string, keys base.
 		Nodes:   targetNodes{target},
 		Keys:    flagKeys{a, keys},
 		User:    a,
+		Agrees:  operatorUser{a, answers}.agrees,
 		Display: printedDisplay{a, target},
 	}
+}
+
+// An operatorUser answers questions at a terminal or with flags.
+type operatorUser struct {
+	*base.App
+	answers statements.Answered
+}
+
+// agrees implements [foldersync.Desk.Agrees].
+func (u operatorUser) agrees(questions []statement.Question) (bool, error) {
+	err := u.answers.Ask(u.App, questions...)
+	if refusal, ok := errors.AsType[*base.ExitError](err); ok && refusal.Code == base.ExitUsage && u.OnTerminal() {
+		return false, nil // the user was asked, and declined
+	}
+	return err == nil, err
 }
 
 // rememberAwaited records what a run awaits, for "lacre status". It writes nothing to a directory without nodes, such

@@ -51,9 +51,10 @@ values on the ledger. A table of more than 1,000 rows is summarised;
 Before an approval is signed, its module (--module) runs on test signals. If the
 results do not match the schema, the command refuses to sign. It also checks
 the test report, which it finds beside FILE or with --test-report, and lists the
-recordings that the report names. If the report does not show that this module
-passed, or the fuel limit is too low for a tested input, it asks at a terminal
-and warns in a script.
+recordings that the report names. It refuses a first approval whose type test
+failed or was inconclusive. It asks about such a renewal, about a report that is
+absent or tested no accuracy, and about a fuel limit that is too low. It also
+refuses a verification whose comparison, found beside FILE, did not pass.
 
 The command refuses a key that is not authorised to sign, and lists the
 signatures that are still missing. Drafts about meters, modules and tables
@@ -90,6 +91,7 @@ has, or a meter whose site and seal are not shown.`,
 	s.fitting.Flags(f)
 	s.comparing.flags(f)
 	s.answers.Flags(f)
+	s.answers.ReportFlags(f)
 	EnrolmentFlags(f, &s.chips)
 	testReportFlag(f, &s.testReport)
 	f.StringVar(&s.module, "module", "", "`file` of the module being approved, which is checked against the schema "+
@@ -121,7 +123,7 @@ func runSign(ctx context.Context, a *base.App, s *signRun, path string) error {
 		return err
 	}
 	if !a.OnTerminal() { // for compatibility, non-interactive callers get warnings instead of questions
-		s.answers = Answered{oddDates: true, sharedCertificate: true, unseen: true}
+		s.answers.oddDates, s.answers.sharedCertificate, s.answers.unseen = true, true, true
 	}
 	reports, err := findTestReports(file, s.testReport)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/cli/internal/screen"
+	"github.com/lacre-metrology/lacre/internal/network/foldersync"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
@@ -17,7 +18,11 @@ import (
 )
 
 // Answered holds the flags that answer confirmation questions in advance.
-type Answered struct{ oddDates, oddDelay, sharedCertificate, unseen, carryDoubts, notBilled bool }
+type Answered struct {
+	oddDates, oddDelay, sharedCertificate, unseen, carryDoubts, notBilled bool
+	uncheckedReport, untestedAccuracy, failedTest, lowFuel                bool
+	signOwn, revokeGateway                                                bool
+}
 
 // Flags declares the flags that answer questions in advance.
 func (q *Answered) Flags(f *pflag.FlagSet) {
@@ -51,9 +56,30 @@ func (q *Answered) Ask(a *base.App, questions ...statement.Question) error {
 	return terminal{a, *q}.Ask(questions)
 }
 
+// ReportFlags declares the flags that answer the questions about an approval's test report.
+func (q *Answered) ReportFlags(f *pflag.FlagSet) {
+	f.BoolVar(&q.uncheckedReport, string(drafting.UncheckedReport), false,
+		"continue even if the test report is absent, or cannot be checked as a type test of this module")
+	f.BoolVar(&q.untestedAccuracy, string(drafting.UntestedAccuracy), false,
+		"continue even if the type test had no reference values")
+	f.BoolVar(&q.failedTest, string(drafting.FailedTest), false,
+		"continue with a renewal even if the module has not passed its type test")
+	f.BoolVar(&q.lowFuel, string(drafting.LowFuel), false,
+		"continue even if the fuel limit is too low for an input of the type test")
+}
+
+// OperatorFlags declares the flags that answer the questions about an organisation's own drafts.
+func (q *Answered) OperatorFlags(f *pflag.FlagSet) {
+	f.BoolVar(&q.signOwn, string(foldersync.SignOwn), false, "sign what this command drafts without asking")
+	f.BoolVar(&q.revokeGateway, string(foldersync.RevokeGateway), false,
+		"revoke a replaced gateway, confirming that its meters know another one")
+}
+
 func (q *Answered) given(a statement.Answer) bool {
 	return map[statement.Answer]bool{statement.OddDates: q.oddDates, statement.SharedCertificate: q.sharedCertificate,
-		statement.Unseen: q.unseen, drafting.OddDelay: q.oddDelay, drafting.NotBilled: q.notBilled}[a]
+		statement.Unseen: q.unseen, drafting.OddDelay: q.oddDelay, drafting.UncheckedReport: q.uncheckedReport,
+		drafting.UntestedAccuracy: q.untestedAccuracy, drafting.FailedTest: q.failedTest, drafting.LowFuel: q.lowFuel,
+		foldersync.SignOwn: q.signOwn, foldersync.RevokeGateway: q.revokeGateway, drafting.NotBilled: q.notBilled}[a]
 }
 
 // Limits on the number of questions, and of warnings of each kind, that are shown. The rest are only counted.
@@ -82,7 +108,7 @@ func (t terminal) onlyWarns(kind statement.Answer) bool {
 	case statement.Assumed, drafting.EndsDoubt:
 		// A script that inherits a terminal and hides stderr must not wait for an answer.
 		return t.Unattended() || !screen.Of(t.app.Err).Terminal
-	case statement.OddNumbers, drafting.OddReport:
+	case statement.OddNumbers:
 		return t.Unattended()
 	}
 	return t.answers.given(kind)

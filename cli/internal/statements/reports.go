@@ -13,13 +13,18 @@ import (
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 )
 
-// checkReports shows the reports and enrolments that are beside a file. It returns an error if an enrolment is false.
+// checkReports shows the reports and enrolments that are beside a file. It returns an error if an enrolment is false,
+// or if a comparison does not support its statement.
 func checkReports(a *base.App, file drafting.File, trust enrolling.Trust) error {
 	examiner, err := trust.Examiner()
 	if err != nil {
 		return err
 	}
-	return showReports(a, file, examiner)
+	reports := office.Reports(filepath.Dir(file.Name), file.Batch)
+	if err := office.CheckComparisons(reports); err != nil {
+		return &base.ExitError{Code: base.ExitRefuted, Err: err}
+	}
+	return showReports(a, file, reports, examiner)
 }
 
 // reviewReports is like checkReports for a reader who does not sign, perhaps years after the statement was recorded.
@@ -29,11 +34,11 @@ func reviewReports(a *base.App, file drafting.File, trust enrolling.Trust) error
 		return err
 	}
 	examiner.Retrospective = true
-	return showReports(a, file, examiner)
+	return showReports(a, file, office.Reports(filepath.Dir(file.Name), file.Batch), examiner)
 }
 
-func showReports(a *base.App, file drafting.File, examiner attestation.Examiner) error {
-	reports, enrolled := office.Reports(filepath.Dir(file.Name), file.Batch), map[string]bool{}
+func showReports(a *base.App, file drafting.File, reports []office.Report, examiner attestation.Examiner) error {
+	enrolled := map[string]bool{}
 	if err := office.CheckEnrolments(reports, examiner); err != nil {
 		return &base.ExitError{Code: base.ExitRefuted, Err: err}
 	}

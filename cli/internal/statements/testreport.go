@@ -47,7 +47,7 @@ func findTestReports(file drafting.File, path string) ([]office.Report, error) {
 func showTestReport(a *base.App, r office.Report, path string) {
 	switch {
 	case r.Content == nil:
-		a.Say("warning: %s; give the report %s with --test-report FILE", r.Warning, r.Digest.Short())
+		a.Say("report %s: %s", r.Digest.Short(), r.Warning)
 	case path == "":
 		a.Say("report %s: found beside the file, with the right digest", r.Digest.Short())
 	default:
@@ -65,9 +65,13 @@ func warnOfTestReports(a *base.App, file drafting.File, path string) error {
 		return err
 	}
 	for _, r := range reports {
+		if r.Content == nil {
+			a.Say("warning: %s; give the report %s with --test-report FILE", r.Warning, r.Digest.Short())
+			continue
+		}
 		showTestReport(a, r, path)
 		for _, objection := range r.Objections {
-			a.Say("warning: %s", objection)
+			a.Say("warning: %s", objection.Text)
 		}
 	}
 	return nil

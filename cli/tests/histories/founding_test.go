@@ -98,9 +98,10 @@ func (n *network) approveModule() {
 	n.must(os.WriteFile(filepath.Join(n.dir, "report.json"), []byte("{}"), 0o600))
 	n.sh(n.dir, "lacre key new maker.pem")
 	n.sh(n.dir, "lacre approval draft --network network --notified-body inspection --manufacturer-key maker.pem "+
-		"--test-report report.json --require 2 --of institute --of operator --of university --out approval.json")
+		"--test-report report.json --require 2 --of institute --of operator --of university --out approval.json "+
+		"--unchecked-report")
 	sum := strings.TrimSpace(n.sh(n.dir, "lacre statement show approval.json --digest"))
 	n.sh(n.dir, "lacre statement sign approval.json --key inspection.pem --key maker.pem --network network --submit "+
-		"--digest %s", sum)
+		"--unchecked-report --digest %s", sum)
 	n.sh(n.dir, "lacre module install speed --network operator/lacre")
 }

@@ -21,6 +21,9 @@ import (
 	"github.com/lacre-metrology/lacre/platform/daemon"
 )
 
+// signsOwnDrafts matches the commands that need flags to sign without a terminal.
+var signsOwnDrafts = regexp.MustCompile(`^lacre (network sync|node new) .*--folder `)
+
 // run runs a shell command and returns its output. A command of Lacre must stand alone, without operators.
 func (n *network) run(dir, text, input string) (string, error) {
 	return n.runInterrupted(dir, text, input, 0)
@@ -32,6 +35,9 @@ func (n *network) runInterrupted(dir, text, input string, interruption int) (sai
 	began := time.Now()
 	if strings.HasPrefix(text, "lacre ") {
 		o := &officer{input: input, converses: strings.Contains(text, " --folder ")}
+		if signsOwnDrafts.MatchString(text) && input != noAnswer {
+			text += " --yes --revoke-gateway"
+		}
 		if interruption == 0 {
 			o.hesitate = n.atPrompt
 			n.atPrompt = nil

@@ -9,11 +9,11 @@ import (
 )
 
 var (
-	prompt  = regexp.MustCompile(`type (yes|the fingerprint)[^\n]*\n`)
+	prompt  = regexp.MustCompile(`(will be signed for|type the fingerprint)[^\n]*\n`)
 	readOut = regexp.MustCompile(`fingerprint ([0-9 ]{47})\n`)
 )
 
-// noAnswer is the input of an officer who answers every prompt with an empty line.
+// noAnswer is the input of an officer who signs nothing.
 const noAnswer = " "
 
 // An officer reads a command's output, and answers its prompts.
@@ -62,11 +62,9 @@ func (o *officer) Write(p []byte) (int, error) {
 		if o.answered == 0 && o.hesitate != nil {
 			o.hesitate()
 		}
-		answer := o.input
-		if question[1] == "yes" && answer != noAnswer {
-			answer = "yes"
+		if question[1] == "type the fingerprint" { // a flag has answered the other question
+			_, _ = fmt.Fprintln(o.keyboard, o.input) // the command may have been killed
 		}
-		_, _ = fmt.Fprintln(o.keyboard, answer) // the command may have been killed
 		o.answered++
 	}
 	return len(p), nil

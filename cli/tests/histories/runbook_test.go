@@ -230,7 +230,8 @@ func (r *runbook) attempt(m *machine, line string) (string, error) {
 		r.typed = fingerprint[1]
 		r.drafter = m
 	}
-	if interrupted && done.MatchString(said) || isAwaiting(said) {
+	declined := r.declines && strings.Contains(said, "add --yes")
+	if interrupted && done.MatchString(said) || isAwaiting(said) || declined {
 		return said, nil
 	}
 	return said, err

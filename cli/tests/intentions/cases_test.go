@@ -19,6 +19,29 @@ var cases = map[string]func(e *examiner){
 		e.change(byCommand, fields{"channel_spacing": "2.5 m"}, now())
 		e.correct(byCommand, 1, fields{"lane": "2"}, 0)
 	},
+	"a wrong spacing is corrected in the versions before and after": func(e *examiner) {
+		e.change(byCommand, fields{"site": "motorway"}, now())
+		e.wait(time.Minute)
+		e.change(byForm, fields{"lane": "2"}, now())
+		e.wait(time.Minute)
+		e.correctAll(byCommand, 2, fields{"channel_spacing": "2.5 m"})
+		e.wait(2 * time.Hour)
+		e.correct(byCommand, 1, fields{"lane": "3"}, 0)
+	},
+	"a neighbour's correction stops at another value, and keeps a doubt": func(e *examiner) {
+		e.change(byCommand, fields{"site": "motorway"}, now())
+		e.doubt(1, true)
+		e.wait(time.Minute)
+		e.change(byForm, fields{"lane": "3"}, now())
+		e.wait(time.Minute)
+		e.correctAll(byForm, 2, fields{"lane": "2"})
+	},
+	"a doubt survives the correction of all copies": func(e *examiner) {
+		e.doubt(1, true)
+		e.change(byCommand, fields{"site": "motorway"}, now())
+		e.wait(time.Minute)
+		e.correctAll(byCommand, 2, fields{"channel_spacing": "2.5 m"})
+	},
 	"an old site stays out of today": func(e *examiner) {
 		e.change(byForm, fields{"site": "motorway"}, now())
 		e.correct(byForm, 1, fields{"site": "school"}, now())

@@ -23,6 +23,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/signers"
+	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
 // scheduled returns the time at which the meter's last recorded version begins.
@@ -276,10 +277,15 @@ func (e *examiner) checkReview(draft *drafting.Draft, want timeline) string {
 	return review
 }
 
-// checkNeighbours checks that the review of a correction names the statements that keep the same wrong value.
+// checkNeighbours checks that the drafter of a correction was asked about the statements that keep the same wrong
+// value, and that its review names them.
 func (e *examiner) checkNeighbours(review string, number uint64, named fields) {
 	left := e.truth.sameMistake(number, named)
 	for _, other := range left {
+		keep := statement.Answer(fmt.Sprint("keep=", other))
+		if !slices.ContainsFunc(e.asked, func(q statement.Question) bool { return q.Answer == keep }) {
+			e.TB.Fatalf("the drafter was not asked about statement %d, which has the same mistake: %v", other, e.asked)
+		}
 		if !strings.Contains(strings.ToLower(review), fmt.Sprintf("statement %d has the same", other)) {
 			e.TB.Fatalf("the review does not name statement %d, which has the same mistake:\n%s", other, review)
 		}

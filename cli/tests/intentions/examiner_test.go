@@ -335,6 +335,7 @@ func (e *examiner) draftCorrection(way string, number uint64, named fields, at i
 
 // correct states that fields of a statement were wrong. If a measurement overtakes the file, it starts again.
 func (e *examiner) correct(way string, number uint64, named fields, at int64) {
+	e.asked = nil
 	draft, err := e.draftCorrection(way, number, named, at)
 	if e.refused(err, at) {
 		if !strings.Contains(err.Error(), "lacre meter doubt") {
@@ -363,6 +364,28 @@ func (e *examiner) correct(way string, number uint64, named fields, at int64) {
 		Until: versionsIn(again)[0].GetEffectiveAtUnixNano()})
 	e.meanwhile = nil
 	e.must(e.submit(again, want))
+}
+
+// correctAll is like correct for one field, but also corrects every neighbour that has the same mistake.
+func (e *examiner) correctAll(way string, number uint64, named fields) {
+	also := e.truth.sameMistake(number, named)
+	e.log("also correct the statements %v", also)
+	e.asked = nil
+	e.desk.Neighbours.Also = also
+	draft, err := e.draftCorrection(way, number, named, 0)
+	e.desk.Neighbours.Also = nil
+	e.must(err)
+	if len(also) == 0 || slices.ContainsFunc(e.asked, drafting.IsAboutNeighbour) {
+		e.TB.Fatalf("the neighbours are %v, and the questions %v", also, e.asked)
+	}
+
+	want := e.truth
+	for _, wrong := range append(also, number) {
+		want = want.edited(wrong, func(p *period) { p.fields = p.fields.with(named) })
+	}
+	want = want.rejoined(e.truth)
+	e.checkReview(draft, want)
+	e.must(e.submit(draft, want))
 }
 
 // abandon submits a correction only up to its first carrier, and reports whether it has one.

@@ -8,7 +8,8 @@
 //     changes nothing on which a value depends, whichever came first. It ends only if the body that raised it lifts it,
 //     or at a change of values whose drafter was shown its reason and did not choose to carry it.
 //   - R2. Whatever the examiner did not name stays as it was, in the past, today and in what is scheduled. A correction
-//     therefore changes one period, and its signer is told of the neighbours that have the same wrong value.
+//     therefore changes only the periods that it names. Its drafter decides about each neighbour that has the same
+//     wrong value, and its signer is told of those that stay.
 //   - R3. No decision is undone by a statement whose signer never saw it. See [conflicting], [undoes] and
 //     [timeline.outcomes].
 //

@@ -32,6 +32,7 @@ import (
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
+	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/follower"
 	"github.com/lacre-metrology/lacre/platform/identity"
 )
@@ -46,6 +47,8 @@ type Desk struct {
 	Keys    Keys
 	User    User
 	Display Display
+	// Agrees reports whether the user accepts all of the questions. It returns an error if one cannot be answered.
+	Agrees func(questions []statement.Question) (bool, error)
 }
 
 // Folder is the storage that the organisations share. Anyone may have written to it.
@@ -123,8 +126,6 @@ type User interface {
 	Print(value any, text string) error
 	// Ask returns the answer to prompt, or "" if there is none.
 	Ask(prompt string) (string, error)
-	// AskYes reports whether the answer to prompt is yes.
-	AskYes(prompt string) (bool, error)
 }
 
 // Display shows drafts and results as the commands without a folder do. It never shows the fingerprint of a draft,

@@ -124,6 +124,7 @@ func (r *nodeRun) signNodeStatements(ctx context.Context, messages []nodeMessage
 		return nil
 	}
 	var drafts []*envelope.Envelope
+	var questions []statement.Question
 	for _, message := range messages {
 		draft, err := r.draftNodeStatement(message)
 		if err != nil {
@@ -131,8 +132,12 @@ func (r *nodeRun) signNodeStatements(ctx context.Context, messages []nodeMessage
 		}
 		r.desk.Display.NodeStatement(ctx, draft)
 		drafts = append(drafts, draft)
+		_, revokes := message.(*recordv1.NodeRevocation)
+		if revokes && r.ledger.states[message.GetNodeId()].GetRole() == int32(recordv1.Role_ROLE_GATEWAY) {
+			questions = append(questions, GatewayRevocation(message.GetNodeId()))
+		}
 	}
-	agreed, err := r.askToSign()
+	agreed, err := r.askToSign(questions...)
 	if err != nil || !agreed {
 		return err
 	}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -359,11 +358,11 @@ func (r *recoveryRun) confirmAndSign(ctx context.Context, p *proposal) error {
 	if err := r.show(ctx, p); err != nil {
 		return err
 	}
-	answer, err := r.user.Ask("To sign your draft, type yes:\n")
+	agreed, err := r.desk.Agrees([]statement.Question{r.signingQuestion()})
 	if err != nil {
 		return err
 	}
-	if !strings.EqualFold(answer, "yes") && !isFingerprintOf(answer, p.digest()) {
+	if !agreed {
 		r.user.Say("not signed")
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/system/portable"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/founding"
+	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/services/ingest"
@@ -56,9 +57,6 @@ func (r *nodeRun) obstacleToRetiring(ctx context.Context, old founding.Node, suc
 		return ""
 	case !r.ledger.answers(ctx, old):
 		r.user.Say("%s does not answer, so it counts as stopped or lost", old.ID)
-		if old.Role == recordv1.Role_ROLE_GATEWAY {
-			r.user.Say("warning: %s", GatewayRevocationWarning(old.ID))
-		}
 		return ""
 	case old.Role == recordv1.Role_ROLE_ENDORSER && runsBeside:
 		return r.obstacleToTakingOver(ctx, old, founding.Node{ID: successor.ID, Address: successor.Address})
@@ -69,11 +67,11 @@ func (r *nodeRun) obstacleToRetiring(ctx context.Context, old founding.Node, suc
 	return fmt.Sprintf("the stop of %s (systemctl disable --now %s)", old.ID, unitOf(old.Role, old.ID))
 }
 
-// GatewayRevocationWarning returns what an operator must know before a replaced gateway is revoked.
-func GatewayRevocationWarning(id string) string {
-	return "revoking gateway " + id + " is permanent. Unless it has run for a minute since its successor was " +
-		"registered, you must add the new key to every meter that knows no other gateway. If it can still run, do " +
-		"not revoke it yet (docs/operate/changes/replace-a-node.md)"
+// GatewayRevocation returns the question that an operator must answer before a replaced gateway is revoked.
+func GatewayRevocation(id string) statement.Question {
+	return statement.Question{Answer: RevokeGateway, Text: "revoking gateway " + id + " is permanent. Unless it has " +
+		"run for a minute since its successor was registered, you must add the new key to every meter that knows no " +
+		"other gateway. If it can still run, do not revoke it yet (docs/operate/changes/replace-a-node.md)"}
 }
 
 // obstacleToTakingOver returns what an endorser lacks to do the work of a running one, or "".

@@ -9,6 +9,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
+	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
 // A Run is one turn of an organisation. It serves for one call of [Run.Sync], [Run.Recover] or [Run.AddNodes], and has
@@ -117,14 +118,25 @@ func (r *Run) await(what ...string) {
 	}
 }
 
+// The answers to a run's questions.
+const (
+	SignOwn       statement.Answer = "yes"
+	RevokeGateway statement.Answer = "revoke-gateway"
+)
+
+// signingQuestion asks whether to sign what this run has drafted and shown.
+func (r *Run) signingQuestion() statement.Question {
+	return statement.Question{Answer: SignOwn, Text: "the draft above will be signed for " + r.dir.organisation()}
+}
+
 // askToSign reports whether the user agrees to sign what this run has drafted and shown. Such a draft has not been in
 // the folder, so there is no fingerprint to compare.
-func (r *Run) askToSign() (bool, error) {
+func (r *Run) askToSign(others ...statement.Question) (bool, error) {
 	if r.givenKeysOrRoot().isEmpty() {
 		r.await("your signature: give the root key with --key or --signer")
 		return false, nil
 	}
-	agreed, err := r.user.AskYes("To sign this for " + r.dir.organisation() + ", type yes:\n")
+	agreed, err := r.desk.Agrees(append(others, r.signingQuestion()))
 	if !agreed {
 		r.await("your signature")
 	}

@@ -39,11 +39,10 @@ func (r *Report) Certificate(page digest.Digest, site *url.URL) ([]byte, error) 
 	var b bytes.Buffer
 	err = pages.ExecuteTemplate(&b, "certificate.html", map[string]any{"Report": r, "Meter": r.Meter, "SHA256": page,
 		"PNG": base64.StdEncoding.EncodeToString(picture), "Nome": portuguese[r.Value], "Link": link.String(),
-		"Development":  slices.Contains(r.Notes, receipt.CaveatDevelopment.Text()),
-		"DefaultLimit": slices.Contains(r.Warnings, defaultLimit),
-		"Times":        extremes(func(p Point) string { return p.captured }, strings.Compare),
-		"Values":       extremes(func(p Point) string { return p.Reference }, byValue),
-		"Limits":       extremes(func(p Point) string { return p.Permissible }, byValue),
-		"U":            extremes(func(p Point) string { return p.Uncertainty }, byValue)})
+		"Development": slices.Contains(r.Notes, receipt.CaveatDevelopment.Text()),
+		"Times":       extremes(func(p Point) string { return p.captured }, strings.Compare),
+		"Values":      extremes(func(p Point) string { return p.Reference }, byValue),
+		"Limits":      extremes(func(p Point) string { return p.Permissible }, byValue),
+		"U":           extremes(func(p Point) string { return p.Uncertainty }, byValue)})
 	return b.Bytes(), err
 }

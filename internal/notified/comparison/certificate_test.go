@@ -57,7 +57,7 @@ func TestCertificate(t *testing.T) {
 		}
 		text := html.UnescapeString(string(page))
 		for _, want := range []string{link, sum.String(), "25 to 28 kg", "0.4670 kg", "0,4670 kg", "Faixa de massa",
-			"not a recorded verification", "não é uma verificação registrada", "national table's deduction"} {
+			"not a recorded verification", "não é uma verificação registrada"} {
 			if !strings.Contains(text, want) {
 				t.Errorf("%s: no %q", address, want)
 			}

@@ -59,8 +59,8 @@ type Options struct {
 	// Uncertainty is the reference's expanded uncertainty (k = 2) for rows without one, such as "0.5 km/h", "0.2 %"
 	// or "20 g + 0.1 %".
 	Uncertainty string
-	// Permissible is the permissible error, in the same form. It can also be given by NationalTable. Either option
-	// overrides the meter's national table on the ledger.
+	// Permissible is the permissible error, in the same form. Limits with bands are given by NationalTable
+	// instead. One of them is required: the meter's national table on the ledger has only the deduction for fines.
 	Permissible   string
 	NationalTable *recordv1.NationalTable
 	// Consistency also requires the errors to be consistent with the uncertainties that the measurements state.
@@ -115,13 +115,13 @@ func (o *Options) field(s *approval.Schema, onLedger *recordv1.NationalTable) (a
 		quoted(names))
 }
 
-// defaultLimit is the warning that the examiner gave no permissible error.
-const defaultLimit = "The permissible error is the national table's deduction, which may be wider than the limit " +
-	"for a verification. Give that limit with --permissible."
+// errNoLimit reports that the examiner gave no permissible error.
+var errNoLimit = optionError("the permissible error is missing: give the limit for this test with --permissible, " +
+	"such as \"2 %%\". What a national table deducts for fines is not that limit")
 
-// limits returns the permissible errors of a value. onLedger is the meter's national table, or nil.
-func (o *Options) limits(f approval.Field, onLedger *recordv1.NationalTable) (*limits, error) {
-	t := cmp.Or(o.NationalTable, onLedger)
+// limits returns the permissible errors of a value.
+func (o *Options) limits(f approval.Field) (*limits, error) {
+	t := o.NationalTable
 	switch {
 	case o.Permissible != "" && o.NationalTable != nil:
 		return nil, optionError("give --permissible or --table, not both")
@@ -132,8 +132,7 @@ func (o *Options) limits(f approval.Field, onLedger *recordv1.NationalTable) (*l
 		}
 		return &limits{source: "given by the examiner", bands: []band{{bound: b}}}, nil
 	case t == nil:
-		return nil, optionError("no national table gives the permissible error of %s: give --table FILE, or "+
-			"--permissible, such as \"2 %%\"", f.Name)
+		return nil, errNoLimit
 	}
 	if err := forensic.CheckTable(t); err != nil {
 		return nil, err

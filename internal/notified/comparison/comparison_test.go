@@ -175,7 +175,7 @@ func TestDecisionRuleAtItsLimits(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
-	l, err := (&Options{}).limits(speed, threeOrThree)
+	l, err := (&Options{NationalTable: threeOrThree}).limits(speed)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -191,7 +191,7 @@ func TestLimits(t *testing.T) {
 		}
 	}
 	for _, o := range []Options{{}, {NationalTable: threeOrThree}, {Permissible: "2 %"}, {Permissible: "2 kg"}} {
-		if _, err := o.limits(humidity, nil); !errors.As(err, new(*OptionError)) {
+		if _, err := o.limits(humidity); !errors.As(err, new(*OptionError)) {
 			t.Errorf("%+v: got %v, want an OptionError", o, err)
 		}
 	}
@@ -322,7 +322,7 @@ func TestSupports(t *testing.T) {
 	}{
 		{Pass, "meter north", ", <nil>"},
 		{Pass, "module speed 2.0.0", "the report compares recordings"},
-		{Inconclusive, "meter north", "the comparison was inconclusive, <nil>"},
+		{Inconclusive, "meter north", ", the comparison was inconclusive"},
 		{Fail, "meter north", ", the comparison failed"},
 		{Pass, "meter south", `, the report is about meter "south"`},
 	} {

@@ -90,12 +90,15 @@ func VerdictOf(report []byte) Verdict {
 	return Verdict(part[1])
 }
 
-// ErrFailed is returned by Supports for the report of a comparison that failed.
-var ErrFailed = errors.New("the comparison failed, so the report cannot support a verification")
+// The errors that Supports returns for a comparison that did not pass.
+var (
+	ErrFailed       = errors.New("the comparison failed, so the report cannot support a verification")
+	ErrInconclusive = errors.New("the comparison was inconclusive, so the report cannot support a verification")
+)
 
 // Supports checks a report before a meter's verification statement refers to it. It returns an error if the comparison
-// failed or is about another meter, and a warning if it was inconclusive or names no meter. Documents that Report.HTML
-// did not write, such as a laboratory's PDF, get a warning too, because their content is unknown.
+// did not pass or is about another meter, and a warning if it names no meter. Documents that Report.HTML did not write,
+// such as a laboratory's PDF, get a warning too, because their content is unknown.
 func Supports(report []byte, meter string) (warning string, err error) {
 	part := conclusion.FindSubmatch(report[:min(len(report), 1024)])
 	switch {
@@ -106,7 +109,7 @@ func Supports(report []byte, meter string) (warning string, err error) {
 	case Verdict(part[1]) == Fail:
 		return "", ErrFailed
 	case Verdict(part[1]) != Pass:
-		return "the comparison was inconclusive", nil
+		return "", ErrInconclusive
 	case string(part[2]) != "meter":
 		return "the report compares recordings, so it does not show which meter made them", nil
 	}

@@ -314,7 +314,7 @@ func (r *ledgerReader) termsOf(ctx context.Context, row *measurements.Row) (*ter
 		}
 	}
 	t := &terms{contents: c}
-	if t.limits, err = r.options.limits(r.field, c.Table); err != nil {
+	if t.limits, err = r.options.limits(r.field); err != nil {
 		return nil, err
 	}
 	r.terms[key] = t
@@ -347,9 +347,6 @@ func (r *ledgerReader) begin(c *receipt.Contents) (err error) {
 	r.report = newReport(r.layout, r.options, r.field)
 	r.report.Meter = r.base.Meter
 	r.report.Subject = "meter " + r.base.Meter
-	if r.options.Permissible == "" && r.options.NationalTable == nil {
-		r.report.Warnings = []string{defaultLimit}
-	}
 	r.report.Instrument = []Fact{{"Measurements", "certified for " + r.report.Subject + ", each verified"},
 		{"Ledger", r.base.Trust.Origin()}}
 	return r.layout.readValues(r.options, r.field, r.rows, r.report)

@@ -1,6 +1,7 @@
 package comparison_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -39,6 +40,7 @@ func against(t *testing.T, replica *measurementstest.Replica, meter, file string
 		t.Fatal(err)
 	}
 	o.Uncertainty, o.Tolerance = "100 g", time.Second
+	o.Permissible = cmp.Or(o.Permissible, "7 kg")
 	return comparison.Meter(t.Context(), table, replica, replica.N.Trust(), meter, o)
 }
 
@@ -99,22 +101,25 @@ func TestOffsetBeyondTheTableIsProposed(t *testing.T) {
 	}
 }
 
-func TestDefaultLimitWarns(t *testing.T) {
-	for permissible, want := range map[string]bool{"": true, "7 kg": false} {
-		r, err := against(t, measurementstest.Scales(t), "m-1", "counter,mass (g)\n1,22567\n",
-			comparison.Options{Permissible: permissible})
-		if err != nil || r.Verdict != comparison.Pass {
-			t.Fatalf("got %+v, %v", r, err)
-		}
-		texts := shown(t, r)
-		for _, text := range texts {
-			if strings.Contains(text, "deduction") != want {
-				t.Errorf("with the limit %q, want a warning %t in %s", permissible, want, text)
-			}
-		}
-		if !strings.Contains(texts[1], "pass</strong> <b>mean error &#43;6.0 kg</b>") {
-			t.Errorf("no mean error beside the verdict in %s", texts[1])
-		}
+// The scale reads 6 kg too much, and its national table deducts 7 kg.
+func TestTheDeductionIsNotThePermissibleError(t *testing.T) {
+	const file = "counter,mass (g)\n1,22567\n"
+	replica := measurementstest.Scales(t)
+	table, err := comparison.ReadTable("weights.csv", []byte(file), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := comparison.Meter(t.Context(), table, replica, replica.N.Trust(), "m-1",
+		comparison.Options{Uncertainty: "100 g"})
+	if !errors.As(err, new(*comparison.OptionError)) || !strings.Contains(err.Error(), "--permissible") {
+		t.Errorf("without a limit: got %+v, %v", r, err)
+	}
+
+	if r, err = against(t, replica, "m-1", file, comparison.Options{Permissible: "3 kg"}); err != nil {
+		t.Fatal(err)
+	}
+	if page := shown(t, r)[1]; !strings.Contains(page, "fail</strong> <b>mean error &#43;6.0 kg</b>") {
+		t.Errorf("no failure with its mean error in %s", page)
 	}
 }
 

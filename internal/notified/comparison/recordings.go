@@ -68,7 +68,7 @@ func Recordings(ctx context.Context, t *Table, b Bench, o Options) (*Report, err
 	if err != nil {
 		return nil, err
 	}
-	permissible, err := o.limits(f, nil)
+	permissible, err := o.limits(f)
 	if err != nil {
 		return nil, err
 	}

@@ -117,9 +117,6 @@ func (d *Desk) DraftApproval(ctx context.Context, a Approval) (*Draft, error) {
 	if err := d.demandFit(ctx, a.Trial, module, draft); err != nil {
 		return nil, err
 	}
-	if err := refuseFaultyModule(a.TestReport, draft); err != nil {
-		return nil, err
-	}
 	if draft.NotBeforeUnix, err = wholeSeconds("from", a.From, draft.NotBeforeUnix); err != nil {
 		return nil, err
 	}

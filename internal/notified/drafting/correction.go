@@ -29,6 +29,8 @@ func (d *Desk) DraftCorrection(ctx context.Context, order correct.Order, right C
 			"history %s\"", shell.Quoted(order.Meter))
 	case order.Reason == "":
 		return nil, errNoReason
+	case order.Right == 0 && len(d.Neighbours.Also)+len(d.Neighbours.Keep) > 0:
+		return nil, wrong("", "--also and --keep are only for a correction that gives the right parameters")
 	case given && !right.complete():
 		return nil, wrong("", "a verification needs --certificate, --from and --until")
 	case given:
@@ -66,11 +68,21 @@ func (d *Desk) DraftCorrection(ctx context.Context, order correct.Order, right C
 			v.GetCertificate(), notation.Second(v.UntilUnixNano), order.Meter, v.Number, shell.Quoted(v.GetCertificate()),
 			notation.Second(v.GetValidFromUnixNano()), notation.Second(v.GetValidUntilUnixNano()))
 	}
+	if order.Right != 0 {
+		var b batch.Batch
+		for _, m := range messages {
+			b = append(b, envelopeOf(m))
+		}
+		if err := d.askAboutNeighbours(life, order.Number, b); err != nil {
+			return nil, err
+		}
+	}
 	return d.Noted(ctx, &batch.Known{}, messages...)
 }
 
 // withContinuations returns the correction m, followed by the same correction of each version that continues its
-// statement. It refuses to cancel parameters on which other versions depend.
+// statement, and of the neighbours that have the same mistake. It refuses to cancel parameters on which other versions
+// depend.
 func (d *Desk) withContinuations(ctx context.Context, life *MeterLife, order correct.Order,
 	m *recordv1.Correction) ([]proto.Message, error) {
 	t, err := life.timeline()
@@ -81,10 +93,19 @@ func (d *Desk) withContinuations(ctx context.Context, life *MeterLife, order cor
 	if order.Right == 0 {
 		return messages, checkCancellation(t, order)
 	}
-	for _, order.Number = range t.Continuations(order.Number) {
-		if order.Number == order.Right {
-			break
+	named := order.Number
+	var numbers []uint64
+	for _, first := range append([]uint64{named}, d.Neighbours.Also...) {
+		for _, number := range append([]uint64{first}, t.Continuations(first)...) {
+			if number == order.Right {
+				break
+			}
+			if number != named && !slices.Contains(numbers, number) {
+				numbers = append(numbers, number)
+			}
 		}
+	}
+	for _, order.Number = range numbers {
 		if m, err = d.correction(ctx, life, order, messages); err != nil {
 			return nil, err
 		}

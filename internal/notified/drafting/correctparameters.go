@@ -81,9 +81,11 @@ type repair struct {
 	life     *MeterLife
 	issued   time.Time // the time until which life was read
 	before   *timeline.Timeline
-	named    *timeline.Version // the one that the examiner called wrong
+	named    *timeline.Version   // the one that the examiner called wrong
+	also     []*timeline.Version // those of other settings that the examiner called wrong too
 	right    map[*timeline.Version]*recordv1.MeterParameters
 	carriers []*recordv1.MeterParameters
+	carried  []uint64                  // the setting whose past each carrier holds
 	final    *recordv1.MeterParameters // what the meter measures with afterwards
 }
 
@@ -92,6 +94,13 @@ func (d *Desk) draftRepair(ctx context.Context, life *MeterLife, mistake Mistake
 	r, err := newRepair(life, mistake, now)
 	if err != nil {
 		return nil, err
+	}
+	for _, number := range d.Neighbours.Also {
+		v := r.before.Numbered(number)
+		if v == nil || v.Carrier {
+			return nil, wrong("also", "statement %d sets no parameters: remove it from --also", number)
+		}
+		r.also = append(r.also, v)
 	}
 	known, err := d.onLedger(ctx, life.Snapshot, &recordv1.MeterParameters{MeterId: life.ID})
 	if err != nil {
@@ -126,6 +135,9 @@ func (d *Desk) draftRepair(ctx context.Context, life *MeterLife, mistake Mistake
 	settings := r.before.Settings()
 	if last := settings[len(settings)-1]; last.From > now.UnixNano() && len(r.carriers) > 0 {
 		d.note("warning: after this correction, the scheduled statement %d can no longer be cancelled", last.Number)
+	}
+	if err := d.askAboutNeighbours(life, r.named.Number, b); err != nil {
+		return nil, err
 	}
 	if err := d.askAboutParameters(b, known); err != nil {
 		return nil, err
@@ -167,12 +179,18 @@ func newRepair(life *MeterLife, mistake Mistake, now time.Time) (*repair, error)
 		final: parameters.Values(t.Final()), right: map[*timeline.Version]*recordv1.MeterParameters{}}, nil
 }
 
-// concerns reports whether a version has the mistake: it belongs to the same setting, or an earlier correction gave
-// it that setting's values.
-func (r *repair) concerns(v *timeline.Version) bool {
-	return !v.Carrier && slices.ContainsFunc(r.before.Versions, func(source *timeline.Version) bool {
-		return source.Setting == r.named.Setting && (source == v || source.Statement == v.Values.Statement)
-	})
+// culprit returns the wrong version from which v has the mistake, or nil: v belongs to the same setting, or an earlier
+// correction gave it that setting's values.
+func (r *repair) culprit(v *timeline.Version) *timeline.Version {
+	for _, mistaken := range append([]*timeline.Version{r.named}, r.also...) {
+		passesOn := func(source *timeline.Version) bool {
+			return source.Setting == mistaken.Setting && (source == v || source.Statement == v.Values.Statement)
+		}
+		if !v.Carrier && slices.ContainsFunc(r.before.Versions, passesOn) {
+			return mistaken
+		}
+	}
+	return nil
 }
 
 // decide finds the right values of each version that has the mistake, and the new versions that will hold them.
@@ -191,15 +209,16 @@ func (r *repair) decide(change edit) (err error) {
 	}
 	// A correction follows later corrections of the version that it names. It must therefore not name a version of
 	// another setting, even one with equal values.
-	var usable []*recordv1.MeterParameters
-	if r.concerns(r.before.Newest()) {
+	usable := make(map[uint64][]*recordv1.MeterParameters) // by setting
+	if culprit := r.culprit(r.before.Newest()); culprit != nil {
 		if r.final, err = edited(r.before.Final(), math.MaxUint64); err != nil {
 			return err
 		}
-		usable = append(usable, r.final)
+		usable[culprit.Setting] = append(usable[culprit.Setting], r.final)
 	}
 	for _, v := range r.before.Versions {
-		if !r.concerns(v) {
+		culprit := r.culprit(v)
+		if culprit == nil {
 			continue
 		}
 		right, err := edited(v.Values, v.Number)
@@ -209,11 +228,13 @@ func (r *repair) decide(change edit) (err error) {
 		if !v.Void && proto.Equal(right, parameters.Values(v.Values)) {
 			continue
 		}
-		if i := slices.IndexFunc(usable, func(m *recordv1.MeterParameters) bool { return proto.Equal(m, right) }); i >= 0 {
-			right = usable[i]
+		own := usable[culprit.Setting]
+		if i := slices.IndexFunc(own, func(m *recordv1.MeterParameters) bool { return proto.Equal(m, right) }); i >= 0 {
+			right = own[i]
 		} else {
-			usable = append(usable, right)
+			usable[culprit.Setting] = append(own, right)
 			r.carriers = append(r.carriers, right)
+			r.carried = append(r.carried, culprit.Setting)
 		}
 		r.right[v] = right
 	}
@@ -258,8 +279,8 @@ func (r *repair) versionStatements() (versions []*recordv1.MeterParameters) {
 		}
 		switch {
 		case values != r.final:
-			m.Reason = timeline.WithRole(r.Reason, timeline.CarrierRole, r.named.Setting)
-		case r.concerns(newest):
+			m.Reason = timeline.WithRole(r.Reason, timeline.CarrierRole, r.carried[i])
+		case r.culprit(newest) != nil:
 			m.Reason = timeline.WithRole(r.Reason, timeline.ContinuationRole, newest.Setting)
 		default:
 			m.Reason = timeline.WithRole("unchanged", timeline.ContinuationRole, newest.Setting)
@@ -274,13 +295,13 @@ func (r *repair) versionStatements() (versions []*recordv1.MeterParameters) {
 func (d *Desk) statementsOf(ctx context.Context, r *repair) ([]proto.Message, error) {
 	var doubts, added, corrections, lifts []proto.Message
 	versions := r.versionStatements()
-	for _, carrier := range versions[:len(r.carriers)] {
+	for i, carrier := range versions[:len(r.carriers)] {
 		// A carrier stays in force if the next version is not recorded. This doubt then contests what it measures.
-		guard := r.doubtAbout(carrier, fmt.Sprintf("the correction of statement %d is unfinished", r.named.Setting))
+		guard := r.doubtAbout(carrier, fmt.Sprintf("the correction of statement %d is unfinished", r.carried[i]))
 		guard.Spans = []*recordv1.CaptureSpan{{FromUnixNano: carrier.GetEffectiveAtUnixNano()}}
 		doubts = append(doubts, guard)
 		lifts = append(lifts, &recordv1.Doubt{Header: headerAfter(guard), About: guard.GetAbout(),
-			Reason: fmt.Sprintf("the correction of statement %d is finished", r.named.Setting)})
+			Reason: fmt.Sprintf("the correction of statement %d is finished", r.carried[i])})
 	}
 	var pending batch.Batch
 	for _, m := range versions {

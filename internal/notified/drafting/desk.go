@@ -77,6 +77,8 @@ type Desk struct {
 	// CarryDoubts keeps a doubt about a meter's parameters in force although a change on which a value depends replaces
 	// them.
 	CarryDoubts bool
+	// Neighbours has the examiner's decisions for a correction of parameters.
+	Neighbours Neighbours
 	// Authority determines who may sign.
 	Authority Authority
 }

@@ -151,9 +151,18 @@ func (s *summariser) periodsOf(id string, r *revision) (phrases []Phrase) {
 }
 
 // copiesLeft returns a warning for each statement that keeps a value which the file corrects in a version next to it.
-// Only the examiner knows whether that value was copied, or was right for its own period.
 func (s *summariser) copiesLeft(id string, r *revision) (phrases []Phrase) {
-	left := make(map[uint64][]Phrase) // the values, by setting
+	left := s.valuesLeft(r)
+	for _, setting := range slices.Sorted(maps.Keys(left)) {
+		phrases = append(phrases, Phrase{"copy left", with{"who": s.named(record.SubjectMeter(id)),
+			"statement": int(setting), "list": left[setting]}})
+	}
+	return phrases
+}
+
+// valuesLeft returns, by setting, the values that a revision corrects in a version and keeps in its neighbours.
+func (s *summariser) valuesLeft(r *revision) map[uint64][]Phrase {
+	left := make(map[uint64][]Phrase)
 	for _, v := range r.before.Versions {
 		for _, wrong := range s.correctedIn(r, v) {
 			isField := func(p Phrase) bool { return p.values["field"] == wrong.values["field"] }
@@ -169,11 +178,7 @@ func (s *summariser) copiesLeft(id string, r *revision) (phrases []Phrase) {
 			}
 		}
 	}
-	for _, setting := range slices.Sorted(maps.Keys(left)) {
-		phrases = append(phrases, Phrase{"copy left", with{"who": s.named(record.SubjectMeter(id)),
-			"statement": int(setting), "list": left[setting]}})
-	}
-	return phrases
+	return left
 }
 
 // doubtedAgain returns a warning for each version to which a revision gives the doubted values of the version before

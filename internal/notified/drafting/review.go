@@ -115,7 +115,7 @@ type ReviewOptions struct {
 	NewKey bool
 	Module string // file of the module, only for an approval; a built-in module needs none
 	Trial  Trial
-	// Reports are checked against the approvals that name them. The front end warns of a missing one.
+	// Reports are checked against the approvals that name them. A missing one is a question.
 	Reports TestReports
 }
 
@@ -210,9 +210,7 @@ func (d *Desk) examine(ctx context.Context, basis *signers.Basis, e *envelope.En
 			return err
 		}
 		d.warnOfPolicy(basis, terms.Policy)
-		if report, ok := o.Reports[terms.TestReport]; ok {
-			return d.askAboutReport(CheckTestReport(report, terms), terms)
-		}
+		return d.judgeReport(o.Reports.check(terms), terms)
 	case o.Module != "":
 		return wrong("module", "--module is only for an approval; %s is a statement of type %s", name, e.PayloadType)
 	case e.PayloadType == record.TypeNationalTable:

@@ -7,15 +7,19 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/internal/notified/labtest"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/operate/statement"
-	"github.com/lacre-metrology/lacre/operate/typeapproval"
-	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
-// OddReport marks a question about an approval's test report. It has no flag, and is a warning in a script.
-const OddReport statement.Answer = "odd-report"
+// The answers to the questions about an approval's test report.
+const (
+	UncheckedReport  statement.Answer = "unchecked-report"  // it is absent, or is no type test of this module
+	UntestedAccuracy statement.Answer = "untested-accuracy" // the type test had no reference values
+	FailedTest       statement.Answer = "failed-test"       // a renewal's module has not passed
+	LowFuel          statement.Answer = "low-fuel"          // the fuel limit is too low for the type test
+)
 
-// ReportNotAvailable is the warning for an approval whose test report was not found.
+// ReportNotAvailable is the objection to an approval whose test report was not found.
 const ReportNotAvailable = "report not available: only its digest is known, so the type test and the fuel limit " +
 	"were not checked"
 
@@ -25,7 +29,11 @@ type TestReports map[digest.Digest][]byte
 // A ReportCheck is what a test report shows about the approval that names it.
 type ReportCheck struct {
 	Findings   []string
-	Objections []string // reasons not to sign
+	Objections []statement.Question // reasons not to sign
+}
+
+func (c *ReportCheck) object(answer statement.Answer, format string, args ...any) {
+	c.Objections = append(c.Objections, statement.Question{Answer: answer, Text: fmt.Sprintf(format, args...)})
 }
 
 // CheckTestReport judges a report as "lacre approval verify" does, compares the fuel limit with the tested inputs, and
@@ -33,21 +41,26 @@ type ReportCheck struct {
 func CheckTestReport(report []byte, terms *approval.Approval) ReportCheck {
 	var c ReportCheck
 	found := labtest.Classify(report, terms)
-	if found.Class == labtest.Passed {
+	switch {
+	case found.Class == labtest.Passed:
 		c.Findings = append(c.Findings, found.Detail)
-	} else {
-		c.Objections = append(c.Objections, found.Detail)
+	case found.Class == labtest.AccuracyNotTested:
+		c.object(UntestedAccuracy, "%s", found.Detail)
+	case found.Unsuccessful():
+		c.object(FailedTest, "%s", found.Detail)
+	default:
+		c.object(UncheckedReport, "%s", found.Detail)
 	}
 	c.checkFuel(found, terms)
 	if fault := moduleFault(found.Report, terms); fault != "" {
-		c.Objections = append(c.Objections, fault)
+		c.object(FailedTest, "%s", fault)
 	}
 	if found.Report == nil {
 		return c
 	}
 
 	if found.Report.ExceedsFuel(terms.FuelLimit) {
-		c.Objections = append(c.Objections, fmt.Sprintf(tooMuchFuelForRerun, found.Report.FuelLimit, terms.FuelLimit))
+		c.object(LowFuel, tooMuchFuelForRerun, found.Report.FuelLimit, terms.FuelLimit)
 	}
 	c.listRecordings(found.Report.Recordings)
 	return c
@@ -87,19 +100,6 @@ func moduleFault(report *labtest.Report, terms *approval.Approval) string {
 	return ""
 }
 
-// refuseFaultyModule returns an error if moduleFault finds a fault. Only a first approval is refused: a renewal may be
-// needed to shorten the validity of such a module, so it gets an objection instead.
-func refuseFaultyModule(reportFile string, terms *approval.Approval) error {
-	report, err := userfile.Read(reportFile, typeapproval.MaxReportBytes)
-	if err != nil {
-		return fmt.Errorf("test report: %w", err)
-	}
-	if fault := moduleFault(labtest.Classify(report, terms).Report, terms); fault != "" {
-		return mismatch("%s", fault)
-	}
-	return nil
-}
-
 func (c *ReportCheck) checkFuel(found labtest.Finding, terms *approval.Approval) {
 	limit := terms.FuelLimit
 	switch longest := found.Longest; {
@@ -109,45 +109,58 @@ func (c *ReportCheck) checkFuel(found labtest.Finding, terms *approval.Approval)
 				"limit of %d allows", limit))
 		}
 	case longest.Fuel <= limit && found.Exhausted != nil:
-		c.Objections = append(c.Objections, fmt.Sprintf("the fuel limit of %d may be too low for a long recording: "+
+		c.object(LowFuel, "the fuel limit of %d may be too low for a long recording: "+
 			"an input of %s ran out of the type test's fuel; repeat the test with more", limit,
-			found.Exhausted.Length()))
+			found.Exhausted.Length())
 	case longest.Fuel <= limit:
 		c.Findings = append(c.Findings, fmt.Sprintf("the fuel limit of %d covers the longest tested input: %s "+
 			"used %d", limit, longest.Length(), longest.Fuel))
 	default:
 		allowed := *longest
 		allowed.Samples = int(float64(longest.Samples) * float64(limit) / float64(longest.Fuel))
-		c.Objections = append(c.Objections, fmt.Sprintf("the fuel limit of %d is too low for the longest tested "+
+		c.object(LowFuel, "the fuel limit of %d is too low for the longest tested "+
 			"input: %s used %d; in proportion, a recording gets no value beyond about %s", limit, longest.Length(),
-			longest.Fuel, allowed.Length()))
+			longest.Fuel, allowed.Length())
 	}
 	if run := found.Costliest; run != nil && run.Fuel > limit {
-		c.Objections = append(c.Objections, fmt.Sprintf("the fuel limit of %d is too low for a recording of the "+
-			"type test: %s used %d", limit, run.Length(), run.Fuel))
+		c.object(LowFuel, "the fuel limit of %d is too low for a recording of the "+
+			"type test: %s used %d", limit, run.Length(), run.Fuel)
 	}
 }
 
-// askAboutReport asks whether an approval is intended despite the objections.
-func (d *Desk) askAboutReport(c ReportCheck, terms *approval.Approval) error {
-	about := fmt.Sprintf("type test of %s %s", terms.ModuleName, terms.ModuleVersion)
+// judgeReport asks whether an approval is intended despite the objections. It refuses the first approval of a module
+// that has not passed. A renewal gets a question instead, because it may shorten the validity of such a module.
+func (d *Desk) judgeReport(c ReportCheck, terms *approval.Approval) error {
 	var questions []statement.Question
 	for _, objection := range c.Objections {
-		questions = append(questions, statement.Question{Answer: OddReport, About: about, Text: objection})
+		if objection.Answer == FailedTest && terms.Sequence == 1 {
+			return remedy.With(mismatch("%s", objection.Text), "a module is approved only after it has passed its "+
+				"type test: correct the cause, and repeat the test")
+		}
+		objection.About = fmt.Sprintf("type test of %s %s", terms.ModuleName, terms.ModuleVersion)
+		questions = append(questions, objection)
 	}
 	return d.User.Ask(questions)
 }
 
-// presentReport shows the drafter what an approval's test report states, and asks about the objections.
-func (d *Desk) presentReport(reports TestReports, terms *approval.Approval) error {
-	report, ok := reports[terms.TestReport]
-	if !ok {
-		d.note("warning: %s; give the report with --test-report FILE", ReportNotAvailable)
-		return nil
+// check returns what the report of an approval shows, or an objection if that report is not available.
+func (r TestReports) check(terms *approval.Approval) ReportCheck {
+	if report, ok := r[terms.TestReport]; ok {
+		return CheckTestReport(report, terms)
 	}
-	c := CheckTestReport(report, terms)
+	var c ReportCheck
+	if fault := moduleFault(nil, terms); fault != "" {
+		c.object(FailedTest, "%s", fault)
+	}
+	c.object(UncheckedReport, "%s", ReportNotAvailable)
+	return c
+}
+
+// presentReport shows the drafter what an approval's test report states, and judges it.
+func (d *Desk) presentReport(reports TestReports, terms *approval.Approval) error {
+	c := reports.check(terms)
 	for _, finding := range c.Findings {
 		d.User.Note(finding)
 	}
-	return d.askAboutReport(c, terms)
+	return d.judgeReport(c, terms)
 }

@@ -1,6 +1,7 @@
 package drafting
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -27,7 +28,7 @@ func TestFuelLimitIsComparedWithTheTestedInputs(t *testing.T) {
 	} {
 		var got ReportCheck
 		got.checkFuel(c.found, &approval.Approval{FuelLimit: c.limit})
-		text := strings.Join(append(got.Findings, got.Objections...), "\n")
+		text := fmt.Sprint(got.Findings, got.Objections)
 		if len(got.Objections) != c.objections || !strings.Contains(text, c.want) {
 			t.Errorf("limit %d: got %+v, want %d objections and %q", c.limit, got, c.objections, c.want)
 		}

@@ -2,6 +2,7 @@ package labtest
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -45,12 +46,20 @@ type Finding struct {
 	Detail string
 	// OnRecordings is true if the document claims to be a Report, even an invalid one.
 	OnRecordings bool
+	// stated is the verdict of a document of the class OtherSchema.
+	stated Class
 
 	// The following fields are nil unless the document is a Report on the approval's module and schema.
 	Report    *Report
 	Longest   *Run // the longest input that gave a value, if any
 	Costliest *Run // the recording that used the most fuel, if any
 	Exhausted *Run // the shortest extreme input that ran out of fuel, if any
+}
+
+// Unsuccessful reports whether the document states that the module's test failed or was inconclusive.
+func (f Finding) Unsuccessful() bool {
+	verdict := cmp.Or(f.stated, f.Class)
+	return verdict == Failed || verdict == Inconclusive
 }
 
 // Classify returns what a document states about the module of an approval. It does not run the module, and does not
@@ -74,8 +83,8 @@ func (r *Report) Classify(terms *approval.Approval) Finding {
 	case r.Module != terms.Module.String():
 		return otherModule(r.Module, terms)
 	case !r.Schema.Equal(&terms.Schema):
-		return Finding{Class: OtherSchema, Detail: "the module was tested with a schema that differs from the " +
-			"approval's in a name, unit, scale or refusal"}
+		return Finding{Class: OtherSchema, stated: r.Verdict, Detail: "the module was tested with a schema that " +
+			"differs from the approval's in a name, unit, scale or refusal"}
 	case r.Criteria != r.judge() || r.Verdict != r.Criteria.verdict():
 		return Finding{Class: Failed, Detail: "the report's verdict does not follow from its own results"}
 	}
@@ -99,6 +108,8 @@ func otherModule(tested string, terms *approval.Approval) Finding {
 		Detail: fmt.Sprintf("the report is about module %.80q, but the approval is for %s", tested, terms.Module)}
 }
 
+const wasInconclusive = "the test was inconclusive, so the module has not passed"
+
 // conclusion returns the verdict as a clause.
 func (r *Report) conclusion() string {
 	var text string
@@ -112,7 +123,7 @@ func (r *Report) conclusion() string {
 	case AccuracyNotTested:
 		text = "no criterion failed, but accuracy was not tested, because there were no reference values"
 	case Inconclusive:
-		text = "the test was inconclusive, so the module has not passed"
+		text = wasInconclusive
 	default:
 		text = "not all criteria were met"
 	}
@@ -135,6 +146,8 @@ func classifyOther(report []byte, terms *approval.Approval) Finding {
 	switch compared := comparison.VerdictOf(report); {
 	case compared == comparison.Fail:
 		return Finding{Class: Failed, Detail: "the report states that a comparison with reference values failed"}
+	case compared == comparison.Inconclusive, bytes.Contains(head, []byte(pageMark+Inconclusive)):
+		return Finding{Class: Inconclusive, Detail: "the report states that " + wasInconclusive}
 	case compared != "":
 		return Finding{Class: NotAReport, Detail: `the report is a page of "lacre meter compare"` + remedy}
 	case bytes.Contains(head, []byte(pageMark+Failed)):

@@ -20,12 +20,12 @@ systemctl() {
     if [ "$verb" = stop ]; then stop "${unit#*@}"; elif [ "$unit" != --now ]; then start "${unit#*@}"; fi
   done
 }
-answer=yes # to "network sync", until the drafter has read out the fingerprint
+answer= # to "network sync": the fingerprint, once the drafter has read it out
 lacre() {
   if [[ $* == *' --lost '* ]]; then
-    on "$ORG" "$bin/lacre" "$@" --rejoin <<<"$answer" || [ $? -eq 2 ] # a survivor may be a block behind
+    on "$ORG" "$bin/lacre" "$@" --rejoin --yes <<<"$answer" || [ $? -eq 2 ] # a survivor may be a block behind
   elif [[ $* == *' --folder '* ]]; then
-    on "$ORG" "$bin/lacre" "$@" <<<"$answer" || [ $? -eq 2 ]
+    on "$ORG" "$bin/lacre" "$@" --yes --revoke-gateway <<<"$answer" || [ $? -eq 2 ]
   else
     on "$ORG" "$bin/lacre" "$@"
   fi
@@ -78,7 +78,7 @@ stop south
 
 say "root keys recover the ledger"
 runbook 1
-if [ "$answer" != yes ]; then survivors=(operator institute); fi # the drafter is first
+if [ -n "$answer" ]; then survivors=(operator institute); fi # the drafter is first
 runbook 2
 say "only one survivor has applied the recovery"
 start "replica-${survivors[1]}"
@@ -105,7 +105,7 @@ for o in "${lost[@]}"; do
   mend all "$o"
   mend "$o" all
 done
-answer=yes
+answer=
 runbook 4
 quietly on institute "$bin/lacre" network wait "$work/institute"
 soon prints '2 of 2 replicas are signing' at institute status
