@@ -150,7 +150,7 @@ func TestApprovals(t *testing.T) {
 func (a *approval) exported(t *testing.T) {
 	signed, exported := filepath.Join(a.dir, "approval.dsse"), filepath.Join(a.dir, "exported.json")
 	run(t, "statement", "sign", a.draft, "--key", a.keys[0], "--key", a.keys[1], "--digest", a.digest, "--out", signed,
-		"--network", filepath.Join(a.dir, "network"))
+		"--network", filepath.Join(a.dir, "network"), "--test-report", filepath.Join(a.dir, "network", "type-test.json"))
 	run(t, "approval", "export", signed, "--network", filepath.Join(a.dir, "network"), "--out", exported)
 	file, err := os.ReadFile(exported)
 	if err != nil {

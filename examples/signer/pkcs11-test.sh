@@ -44,7 +44,7 @@ grep -q '^kind *ed25519$' body.txt && grep -q '^kind *p256$' maker.txt || fail "
 
 echo "a test report" >report.txt
 network=$(printf '%064d' 1)
-"$lacre" approval draft --network-id "$network" --manufacturer-public "$(awk '/^public key/ {print $3}' maker.txt)" --test-report report.txt --out draft.json 2>log || fail "draft"
+"$lacre" approval draft --network-id "$network" --manufacturer-public "$(awk '/^public key/ {print $3}' maker.txt)" --test-report report.txt --unchecked-report --out draft.json 2>log || fail "draft"
 digest=$("$lacre" statement show draft.json --digest)
 
 # Both kinds produce valid signatures: the library does not build an envelope from a signature that does not verify.
@@ -52,7 +52,7 @@ digest=$("$lacre" statement show draft.json --digest)
 "$lacre" statement sign suspend.json --digest "$("$lacre" statement show suspend.json --digest)" --signer "$body" --out suspend.dsse 2>log ||
   fail "Ed25519 in the token"
 grep -q 'has 1 signature$' log || fail "one signature"
-"$lacre" statement sign draft.json --digest "$digest" --signer "$maker" --out approval.dsse 2>log || fail "P-256 in the token"
+"$lacre" statement sign draft.json --unchecked-report --digest "$digest" --signer "$maker" --out approval.dsse 2>log || fail "P-256 in the token"
 verify=0
 "$lacre" approval verify approval.dsse --module speed --test-report report.txt >log 2>&1 || verify=$?
 [ "$verify" -eq 2 ] || fail "approval verify: exit code $verify, want 2: no configuration says who the body is"
@@ -60,13 +60,13 @@ grep -q '^verified *manufacturer' log || fail "the manufacturer's signature does
 # An approval is longer than OpenSC 0.23 can sign with Ed25519. A later version may succeed; no other outcome is
 # allowed.
 long=signed
-if ! "$lacre" statement sign draft.json --digest "$digest" --signer "$body" --out long.dsse 2>log; then
+if ! "$lacre" statement sign draft.json --unchecked-report --digest "$digest" --signer "$body" --out long.dsse 2>log; then
   grep -q 'did not sign' log && [ ! -e long.dsse ] || fail "Ed25519 over an approval"
   long="refused by the tool"
 fi
 # A token returns either a high or a low s, and the ledger accepts only low ones (rule B3).
 for i in {1..12}; do
-  "$lacre" statement sign draft.json --digest "$digest" --signer "$maker" --out "again-$i.dsse" 2>log || fail "P-256, try $i"
+  "$lacre" statement sign draft.json --unchecked-report --digest "$digest" --signer "$maker" --out "again-$i.dsse" 2>log || fail "P-256, try $i"
 done
 
 # A root key in the token makes an organisation and signs its network; a wrong PIN leaves nothing behind.
@@ -81,8 +81,8 @@ id=$(awk '$1 == "id" {print $2}' drafted)
 "$lacre" network verify network --network-id "$id" >log 2>&1 || fail "network verify"
 rm -r solo/nodes solo/ca # which have keys in files
 
-refused 'did not sign' env PKCS11_PIN=000000 "$lacre" statement sign draft.json --digest "$digest" --signer "$body"
-refused 'no public key 07' "$lacre" statement sign draft.json --digest "$digest" --signer "$here/pkcs11-signer.sh $module inspection 07"
-refused 'no public key 01' "$lacre" statement sign draft.json --digest "$digest" --signer "$here/pkcs11-signer.sh $module nowhere 01"
+refused 'did not sign' env PKCS11_PIN=000000 "$lacre" statement sign draft.json --unchecked-report --digest "$digest" --signer "$body"
+refused 'no public key 07' "$lacre" statement sign draft.json --unchecked-report --digest "$digest" --signer "$here/pkcs11-signer.sh $module inspection 07"
+refused 'no public key 01' "$lacre" statement sign draft.json --unchecked-report --digest "$digest" --signer "$here/pkcs11-signer.sh $module nowhere 01"
 if grep -rlq 'PRIVATE KEY' --exclude-dir=tokens .; then fail "a private key is stored in a file"; fi
 echo "keys in a token (SoftHSM $(softhsm2-util --version), OpenSC): P-256 signed an approval and 12 more, and founded a network, Ed25519 a status, an approval by Ed25519 was $long; a wrong PIN, key and token signed nothing"

@@ -49,7 +49,7 @@ func (s stage) measureTank() string {
 	}
 	approval := s.signed([]string{"example-manufacturer"}, "approval", "draft", "--module", s.file("tank.wasm"),
 		"--schema", s.file("tank.json"), "--fuel-limit", "100000", "--test-report", s.file("short.csv"),
-		"--recording", s.file("short.csv"), "--rate", "1000", "--scale", "1")
+		"--recording", s.file("short.csv"), "--rate", "1000", "--scale", "1", "--unchecked-report")
 	s.lacre("statement", "submit", approval)
 	s.lacre("module", "install", s.file("tank.wasm"))
 	s.register("tank", "--module", "tank 1.0.0", "--rate", "1000", "--channels", "1")
@@ -107,7 +107,7 @@ func TestCheckRecomputesAManufacturersModule(t *testing.T) {
 		t.Fatalf("want one download, got %q", downloads)
 	}
 
-	s.state([]string{"example-manufacturer"}, "approval", "draft", "--renew", approval, "--withheld")
+	s.state([]string{"example-manufacturer"}, "approval", "draft", "--renew", approval, "--withheld", "--unchecked-report")
 	s.awaitForbidden(downloads[0])
 	page = browser.Open(t, s.site.URL+"check/?lang=en", browser.Phone)
 	page.Expect("403")

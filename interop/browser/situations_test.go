@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -68,6 +69,12 @@ func (s stage) signed(signers []string, arguments ...string) string {
 	s.lacre(append(arguments, "--out", draft)...)
 	digest := strings.TrimSpace(browser.Lacre(s, "statement", "show", draft, "--digest"))
 	sign := []string{"statement", "sign", draft, "--digest", digest, "--out", draft + ".signed"}
+	if i := slices.Index(arguments, "--test-report"); i >= 0 {
+		sign = append(sign, arguments[i:i+2]...)
+	}
+	if slices.Contains(arguments, "--unchecked-report") {
+		sign = append(sign, "--unchecked-report")
+	}
 	for _, name := range append(signers, "notified-body") {
 		sign = append(sign, "--key", s.key(name))
 	}

@@ -124,7 +124,8 @@ func (u *tour) measure() {
 		u.write(name+".json", content)
 		u.write(name+".wasm", stranger.Module(d))
 		u.record(name, fmt.Sprintf("approval draft --module %s.wasm --schema %[1]s.json --fuel-limit 100000 "+
-			"--test-report good.csv", name), bodyKey+" --key .lacre/dev/keys/example-manufacturer.pem")
+			"--test-report good.csv --unchecked-report", name),
+			bodyKey+" --key .lacre/dev/keys/example-manufacturer.pem --unchecked-report")
 		u.run("module install " + name + ".wasm")
 	}
 	for _, id := range []string{"pump", "spare"} {

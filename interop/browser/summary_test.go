@@ -88,16 +88,16 @@ func TestEveryReviewBeginsWithItsSummary(t *testing.T) {
 	report := r.write("report.txt", []byte("a test report"))
 	approve := func(arguments ...string) string {
 		file := r.write("approval.json", r.drafts(append([]string{"approval", "draft", "--test-report", report},
-			append(arguments, "--out")...)...))
+			append(arguments, "--unchecked-report", "--out")...)...))
 		r.lacre("statement", "sign", file, "--key", key("notified-body"), "--key", key("example-manufacturer"), "--submit",
-			"--digest", strings.TrimSpace(r.lacre("statement", "show", file, "--digest")))
+			"--unchecked-report", "--digest", strings.TrimSpace(r.lacre("statement", "show", file, "--digest")))
 		return file
 	}
 
 	r.draft("approve", "built-in=speed", "test-report=@"+report)
 	r.begins("approves the software speed 3.0.0|Default values|Fuel limit|Endorsement policy|Valid until",
 		"aprova o software speed 3.0.0|Valores padrão|Limite de execução")
-	renewal := r.drafts("approval", "draft", "--renew", approve(), "--until", day(36), "--out")
+	renewal := r.drafts("approval", "draft", "--renew", approve(), "--until", day(36), "--unchecked-report", "--out")
 	r.lacre("module", "install", "speed")
 	r.visit("approvals")
 	module := r.Text("dd code")
