@@ -76,6 +76,10 @@ func TestSuspensionNamesItsReport(t *testing.T) {
 	author, signer := start(t, inbox), start(t, inbox)
 	author.do(recorded, author.registration("failing").path, "action=sign", "key=0")
 	report := comparisonReport("fail", "failing")
+	inconclusive := "report@r=" + comparisonReport("inconclusive", "failing")
+	author.do("the comparison was inconclusive", "form/suspend", "meter=failing", inconclusive)
+	author.do("inconclusive, so the report cannot support a verification", "form/verified", "meter=failing",
+		"certificate=1", "from=x", "until=x", inconclusive)
 	attached := "report" + kept + "=" + author.documents.put(&document{name: "r.html", content: []byte(report)})
 	author.do("another", "form/suspend", "meter=failing", "report@r="+comparisonReport("fail", "another"))
 	author.do("does not support a suspension", "form/suspend", "meter=failing",

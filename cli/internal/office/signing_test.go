@@ -58,6 +58,28 @@ func TestParametersWithTheDefaultTimeSurviveTraffic(t *testing.T) {
 	}
 }
 
+func TestTheDrafterOfACorrectionDecidesAboutEachNeighbour(t *testing.T) {
+	e := start(t, t.TempDir())
+	e.do(recorded, e.registration("copied").path, "action=sign", "key=0")
+	e.do(recorded, e.do("Review", "form/parameters", "meter=copied", "seal=2").path, "action=sign", "key=0")
+	correct := func(want string, decision ...string) answer {
+		e.t.Helper()
+		return e.do(want, "form/correct-parameters",
+			append(decision, "meter=copied", "statement=2", "spacing=2500", "reason=measured again")...)
+	}
+	correct("Enter 1 in “Statements with the same mistake” or in “Statements in which the value was right”")
+	correct("Enter numbers of statements", "also=first")
+	correct("this file does not correct it", "keep=1")
+	e.do("Tarefas", "tasks?lang=pt-BR")
+	correct("Informe 1 em “Declarações com o mesmo erro”")
+	e.do("Tasks", "tasks?lang=en")
+	review := correct("Review", "also=1")
+	if strings.Contains(review.body, "has the same") {
+		t.Errorf("a neighbour is left:\n%s", review.body)
+	}
+	e.do(recorded, review.path, "action=sign", "key=0")
+}
+
 func TestOvertakenParametersAreRefusedEarlyAndTheAdviceWorks(t *testing.T) {
 	e := start(t, t.TempDir())
 	for id, form := range map[string]string{"quiet-1": "form/parameters", "quiet-2": "form/correct-parameters"} {

@@ -13,7 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/notified/comparison"
 )
 
-// The scale m-1 measured 28.567 kg, nothing, 22.167 kg and 25.367 kg, a minute apart. Its table permits 7 kg.
+// The scale m-1 measured 28.567 kg, nothing, 22.167 kg and 25.367 kg, a minute apart. It may err by 7 kg.
 func compare(t *testing.T, replica *measurementstest.Replica, file string) (*comparison.Report, error) {
 	t.Helper()
 	table, err := comparison.ReadTable("weights.csv", []byte(file), "")
@@ -21,7 +21,7 @@ func compare(t *testing.T, replica *measurementstest.Replica, file string) (*com
 		t.Fatal(err)
 	}
 	return comparison.Meter(t.Context(), table, replica, replica.N.Trust(), "m-1",
-		comparison.Options{Uncertainty: "100 g", Tolerance: time.Second, ClockOffset: time.Minute})
+		comparison.Options{Uncertainty: "100 g", Permissible: "7 kg", Tolerance: time.Second, ClockOffset: time.Minute})
 }
 
 func TestMeterByCounter(t *testing.T) {
@@ -39,7 +39,7 @@ func TestMeterByCounter(t *testing.T) {
 	if want := []string{"-7 of 7 inconclusive", "0.567 of 7 pass", "refused TOO_LIGHT"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	if !strings.Contains(r.Permissible[0], "national table br, version 1") {
+	if !strings.Contains(r.Permissible[0], "given by the examiner") {
 		t.Errorf("the permissible error is %q", r.Permissible)
 	}
 }
