@@ -50,7 +50,7 @@ func TestExaminerChoosesTheLimit(t *testing.T) {
 		return e.do(want, "form/compare",
 			append(limit, "meter=m-1", "uncertainty=100 g", "reference@a.csv=counter,mass (g)\n1,22567\n")...)
 	}
-	compared("This field is required")
+	compared("This is required.")
 	compared("Failed · mean error +6.0 kg", "permissible=3 kg")
 	passed := compared("Passed · mean error +6.0 kg", "permissible=7 kg")
 	saved := e.do("https://radar.example/meters/?id=m-1", passed.path+"?url=https://radar.example")

@@ -62,7 +62,7 @@ func TestEverySignerIsAskedAboutABadTestReport(t *testing.T) {
 		check(t, os.Remove(stored))
 		early := signer.do("report not available", signer.firstInInbox().path)
 		check(t, os.WriteFile(stored, []byte(c.report), 0o600))
-		signer.do(c.english, early.path, sign...)
+		signer.do(c.english, early.path, append(sign, "intended=on")...)
 		if n := countSignedFiles(t, inbox); n != 0 {
 			t.Errorf("%s: %d files were signed without an answer", c.english, n)
 		}
