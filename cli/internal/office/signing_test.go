@@ -128,7 +128,7 @@ func TestCorrectionOfAParameterIsOneFile(t *testing.T) {
 	e.do(preselected, form, "meter=mistyped", "spacing=2500", "reason=x")
 	e.do("Choose one of the options", form, "meter=mistyped", "statement=3", "spacing=2500", "reason=x")
 	review := e.do("statement 1 has the same channel_spacing", form, "meter=mistyped", "statement=2", "spacing=2500",
-		"reason=tape")
+		"reason=tape", "keep=1")
 	e.do("Signed", review.path, "action=sign", "key=0", "hold=on")
 
 	b, err := batch.Read(e.inboxFiles()[0])
@@ -164,7 +164,8 @@ func TestCorrectionOfAnOldStatementResumesFromTheInbox(t *testing.T) {
 	e.do(recorded, e.registration("relaid").path, "action=sign", "key=0")
 	e.do(recorded, e.do("Review", "form/parameters", "meter=relaid", "spacing=2300").path, "action=sign", "key=0")
 	const form = "form/correct-parameters"
-	review := e.do("from its registration until", form, "meter=relaid", "statement=1", "lane=7", "reason=mistyped")
+	review := e.do("from its registration until", form, "meter=relaid", "statement=1", "lane=7", "reason=mistyped",
+		"keep=2")
 	e.do("Signed", review.path, "action=sign", "key=0", "hold=on")
 
 	b, err := batch.Read(e.inboxFiles()[0])
