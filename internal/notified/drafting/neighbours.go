@@ -7,8 +7,12 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/core/approval"
+	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
+	"github.com/lacre-metrology/lacre/internal/formats/fieldtree"
+	"github.com/lacre-metrology/lacre/internal/objections/timeline"
 	"github.com/lacre-metrology/lacre/operate/batch"
+	"github.com/lacre-metrology/lacre/operate/parameters"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
@@ -65,33 +69,57 @@ func (d *Desk) askAboutNeighbours(life *MeterLife, number uint64, b batch.Batch)
 	return d.User.Ask(questions)
 }
 
-// checkSameMistake returns an error unless a revision replaces only such values of the statement also as it replaces
-// in the statement named.
+// checkSameMistake returns an error unless a revision makes only such changes in the statement also as it makes in the
+// statement named: the same fields go from the same value to the same value.
 func (s *summariser) checkSameMistake(r *revision, named, also uint64) error {
-	replacedIn := func(number uint64) (values []string) {
-		first := r.before.Numbered(number)
-		for _, v := range r.before.Versions {
-			if first == nil || v.Setting != first.Setting {
-				continue
-			}
-			for _, p := range s.correctedIn(r, v) {
-				values = append(values, p.String())
-			}
-		}
-		return values
+	repeats := func(v *timeline.Version, field Phrase) bool {
+		return slices.ContainsFunc(versionsOf(r.before, named), func(model *timeline.Version) bool {
+			return !s.differIn(field, model.Values, v.Values) &&
+				!s.differIn(field, r.after.Numbered(model.Number).Values, r.after.Numbered(v.Number).Values)
+		})
 	}
-	mistakes := replacedIn(named)
-	replaced := replacedIn(also)
-	if len(replaced) == 0 {
+	changed := false
+	for _, v := range versionsOf(r.before, also) {
+		for _, field := range s.correctedIn(r, v) {
+			if !repeats(v, field) {
+				return wrong("also", "the correction would replace the %s of statement %d, which is not the mistake "+
+					"of statement %d: correct one field at a time, and give its unit", field, also, named)
+			}
+			changed = true
+		}
+	}
+	if !changed {
 		return wrong("also", "the correction changes nothing in statement %d: remove it from --also", also)
 	}
-	for _, value := range replaced {
-		if !slices.Contains(mistakes, value) {
-			return wrong("also", "the correction would replace the %s of statement %d, which is not the mistake of "+
-				"statement %d: correct one field at a time", value, also, named)
-		}
-	}
 	return nil
+}
+
+// versionsOf returns the versions of the setting that includes the statement with a number, except its carriers.
+func versionsOf(t *timeline.Timeline, number uint64) []*timeline.Version {
+	member := t.Numbered(number)
+	return slices.DeleteFunc(slices.Clone(t.Versions), func(v *timeline.Version) bool {
+		return member == nil || v.Carrier || v.Setting != member.Setting
+	})
+}
+
+// differIn reports whether two sets of parameters differ in the field that a phrase of correctedIn is about. A quantity
+// that two modules hold in different units does not differ.
+func (s *summariser) differIn(field Phrase, a, b *claim.Parameters) bool {
+	tree := s.builder().OfMessage(parameters.Values(b))
+	tree.Compare(s.builder().OfMessage(parameters.Values(a)))
+	return slices.ContainsFunc(tree.Rows(), func(f *fieldtree.Field) bool {
+		return f.Name == field.values["field"] && f.Changed() && !isSameQuantity(f.Old, f)
+	})
+}
+
+func isSameQuantity(a, b *fieldtree.Field) bool {
+	from, isFromQuantity := a.Value.(approval.Value)
+	to, isToQuantity := b.Value.(approval.Value)
+	if !isFromQuantity || !isToQuantity {
+		return false
+	}
+	number, err := approval.Field{Unit: to.Unit, Scale: to.Scale}.Parse(from.Quantity())
+	return err == nil && number == to.Number
 }
 
 func joinPhrases(phrases []Phrase) string {

@@ -168,7 +168,7 @@ func (s *summariser) valuesLeft(r *revision) map[uint64][]Phrase {
 			isField := func(p Phrase) bool { return p.values["field"] == wrong.values["field"] }
 			for _, step := range []func(*timeline.Version) *timeline.Version{r.before.Previous, r.before.Next} {
 				for other := step(v); other != nil; other = step(other) {
-					if slices.ContainsFunc(s.differences("change", v.Values, other.Values), isField) {
+					if s.differIn(wrong, v.Values, other.Values) {
 						break
 					}
 					if !slices.ContainsFunc(slices.Concat(s.correctedIn(r, other), left[other.Setting]), isField) {
