@@ -160,10 +160,10 @@ start_all
 measure north 3
 measure south 3
 
-say "9. every receipt, verified with nothing but the pinned trust bundle; the whole ledger audited"
+say "9. every receipt, verified with the pinned trust bundle and today's ledger; the whole ledger audited"
 receipts=0
 for file in operator/meters/*/outbox/receipts/*.receipt; do
-  "$lacre" receipt verify "$file" --trust network/trust --pin "$pin" >/dev/null
+  "$lacre" receipt verify "$file" --trust network/trust --pin "$pin" --network authority >/dev/null
   receipts=$((receipts + 1))
 done
 if [ "$receipts" -ne "$passes" ]; then

@@ -296,8 +296,8 @@ sign sealed.json sealed.dsse "${body[@]}"
 submit sealed.dsse
 lacre bundle get br-101 1 --network network --module escrow.wasm --out marked
 refused Corrected lacre receipt verify marked --trust network/trust
-lacre receipt show marked --trust network/trust --strict=false |
-  grep '^recalculated  speed: .* km/h, with the corrected parameters of version 2'
+refused '^recalculated  speed: .* km/h, with the corrected parameters of version 2' \
+  lacre receipt show marked --trust network/trust
 
 say "17. signed on other machines, overtaken, and drafted again"
 mkdir office

@@ -178,7 +178,7 @@ meter=
 quietly lacre meter simulate north --network operator --trust founding.trust --passes 1 # and sends what waited
 checked=0
 for file in operator/meters/north/outbox/receipts/*0.receipt; do # one in ten
-  quietly "$bin/lacre" receipt verify "$file" --trust operator/trust
+  quietly "$bin/lacre" receipt verify "$file" --trust operator/trust --strict=false
   checked=$((checked + 1))
 done
 echo "$checked of $(receipts) receipts verified"

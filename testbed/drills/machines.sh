@@ -198,7 +198,9 @@ terminal=
 # The meter's own copy of the receipt is genuine too. Without the files beside it, it gives no value to use.
 on operator cp /var/lib/lacre/meters/north/outbox/receipts/00000000000000000005.receipt receipt
 carry operator university receipt
-on university lacre receipt verify receipt --trust /var/lib/lacre/trust >"$work/said"
+code=0
+on university lacre receipt verify receipt --trust /var/lib/lacre/trust >"$work/said" || code=$?
+[ "$code" -eq 2 ]
 grep -F 'no value to use' "$work/said"
 
 . "$here/restore.bash"

@@ -93,7 +93,7 @@ soon exceeds "$restored_stamps" stamps
 script_at operator <<'SCRIPT'
 cp /var/lib/lacre/meters/north/outbox/receipts/00000000000000000005.receipt receipt
 lacre receipt renew receipt
-lacre receipt verify receipt --trust /var/lib/lacre/trust --authorities authorities.pem | grep -i 'stamp'
+lacre receipt verify receipt --trust /var/lib/lacre/trust --authorities authorities.pem --strict=false | grep -i 'stamp'
 systemctl start lacre-backup
 lacre network restore /backup/lacre --check
 test -z "$(find /backup -name "$(cat erased.id)")"

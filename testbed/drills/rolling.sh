@@ -169,7 +169,7 @@ wait "$traffic" || { echo "a submission failed" >&2; exit 1; }
 traffic=
 receipts=0
 for file in operator/meters/*/outbox/receipts/*.receipt; do
-  "$lacre" receipt verify "$file" --trust network/trust --pin "$pin" >/dev/null
+  "$lacre" receipt verify "$file" --trust network/trust --pin "$pin" --strict=false >/dev/null
   receipts=$((receipts + 1))
 done
 if [ "$receipts" -ne "$(cat passed)" ]; then

@@ -16,7 +16,7 @@ sessions() { admin gateway-operator /metrics | awk '/^grpc_server_started_total.
 before=$(sessions)
 mark
 quietly on north "$bin/lacre" meter send north --network meters/north --dir operator/meters/north \
-  --recording large.csv --rate 1000 --scale 1 --timeout 10m
+  --recording large.csv --rate 1000 --scale 1 --timeout 10m --strict=false # the module refuses noise
 has_receipt_after north 1
 opened=$(($(sessions) - before))
 [ "$opened" -eq 1 ] || fail "the meter opened $opened sessions, want 1"
