@@ -286,9 +286,15 @@ void *volatile block;`
 
 // The check of a 64-bit product relies on __multi3 in lacre_checks.h.
 func TestProductsAreExactOrTrap(t *testing.T) {
+	for _, compiler := range installedCompilers(t) {
+		t.Run(filepath.Base(compiler), func(t *testing.T) { checkProducts(t, compiler) })
+	}
+}
+
+func checkProducts(t *testing.T, compiler string) {
 	f := folderWith(t, map[string]string{"entry.c": prologue +
 		"static i32 run(void) { value[0] = parameter[0] * parameter[1]; return VALID; }"})
-	f.run(withoutLibc + " sh build.sh entry.c")
+	f.run(withoutLibc + " CC=" + compiler + " sh build.sh entry.c")
 	measure := f.load()
 
 	factors := []int64{0, 1, -1, math.MinInt64, math.MaxInt64, 1 << 31, -1 << 32, 1<<32 - 1, 3037000499, 3037000500}

@@ -77,3 +77,33 @@ __attribute__((noinline)) static int format(char *to, int n) { return snprintf(t
 static i32 run(void) { char text[16]; return format(text, parameter[0]); }`,
 		`it imports "fd_write", used by "measure" -> `, `"format" -> `, `"snprintf" -> `, `"__stdio_write"`)
 }
+
+// Each source has a mistake that the compiler can prove.
+func TestEveryInstalledClangRefusesKnownMistakes(t *testing.T) {
+	testtier.Integration(t)
+	mistakes := []struct{ warning, source string }{
+		{"return-type", "static i32 run(void) { if (parameter[0]) return VALID; }"},
+		{"uninitialized", "static i32 run(void) { i64 sum; value[0] = sum; return VALID; }"},
+		{"sometimes-uninitialized", "static i32 run(void) { i32 code; if (parameter[0]) code = 2; return code; }"},
+		{"array-bounds", "static int t[2];\nstatic i32 run(void) { return t[2]; }"},
+		{"division-by-zero", "static i32 run(void) { return input.samples / 0; }"},
+		{"shift-count-overflow", "static i32 run(void) { return input.samples << 32; }"},
+		{"integer-overflow", "static i32 run(void) { value[0] = 3600 * 1000000; return VALID; }"},
+		{"constant-conversion", "static i32 run(void) { short top = 100000; return top; }"},
+		{"return-stack-address", "static int *f(void) { int n = 0; return &n; }\nstatic i32 run(void) { return *f(); }"},
+		{"unsequenced", "static i32 run(void) { int i = 0; return i++ + i++; }"},
+		{"implicit-function-declaration", "static i32 run(void) { return later(); }\nint later(void) { return 0; }"},
+		{"int-conversion", "static i32 run(void) { int n = 0; return &n; }"},
+		{"incompatible-pointer-types", "static i32 run(void) { int *p = value; return *p; }"},
+	}
+	f := folderWith(t, nil)
+	for _, compiler := range installedCompilers(t) {
+		for _, m := range mistakes {
+			f.write("entry.c", prologue+m.source)
+			output, err := f.try(withoutLibc + " CC=" + compiler + " sh build.sh entry.c")
+			if err == nil || !strings.Contains(output, "-W"+m.warning+"]") {
+				t.Errorf("%s: want a failure with -W%s, got %v:\n%s", compiler, m.warning, err, output)
+			}
+		}
+	}
+}

@@ -15,7 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 )
 
-//go:embed template
+//go:embed all:template
 var template embed.FS
 
 // maxNameBytes leaves room for any version in the 64 bytes that the sandbox profile allows for a module's identity.

@@ -125,6 +125,32 @@ func TestEveryInstalledClangMeetsTheProfile(t *testing.T) {
 	}
 }
 
+// By default, Git on Windows checks out text with CRLF, which a shell cannot run.
+func TestACloneOnWindowsHasTheSameFiles(t *testing.T) {
+	dir := newFolder(t, "pump")
+	files, err := os.ReadDir(dir)
+	check(t, err)
+	clone := filepath.Join(t.TempDir(), "clone")
+	for _, args := range [][]string{
+		{"init"},
+		{"add", "."},
+		{"-c", "user.name=a", "-c", "user.email=a@example.org", "commit", "-m", "first"},
+		{"clone", "-c", "core.autocrlf=true", ".", clone},
+	} {
+		git := exec.CommandContext(t.Context(), "git", args...)
+		git.Dir = dir
+		git.Env = []string{"GIT_CONFIG_NOSYSTEM=1"}
+		if output, err := git.CombinedOutput(); err != nil {
+			t.Fatalf("git %s: %v\n%s", args, err, output)
+		}
+	}
+	for _, file := range files {
+		if read(t, clone, file.Name()) != read(t, dir, file.Name()) {
+			t.Errorf("%s differs in the clone", file.Name())
+		}
+	}
+}
+
 // The script and the recipe of the built-in modules must not drift apart.
 func TestBuildReproducesABuiltInModule(t *testing.T) {
 	testneed.Packages(t, "clang-19", "lld-19")

@@ -117,10 +117,17 @@ is_on() (
   done
 )
 
+# These warnings prove a mistake, so they stop the build.
+mistakes='return-type uninitialized array-bounds division-by-zero shift-count-overflow shift-count-negative
+  integer-overflow constant-conversion return-stack-address unsequenced implicit-function-declaration int-conversion
+  incompatible-pointer-types'
+
 # compile_checked SOURCE OPTION... is like compile, but adds the checks. A cast and a division are always checked. Only
 # functions that are declared inline are inlined, so that a trap can be traced to its function.
 compile_checked() {
   set -- "$@" -finline-hint-functions -fsanitize=integer-divide-by-zero,signed-integer-overflow
+  for warning in $mistakes; do set -- "$@" "-Werror=$warning"; done
+  set -- "$@" -Wno-error=incompatible-pointer-types-discards-qualifiers # a lost const changes no value
   if ! is_on overflow "$1"; then
     set -- "$@" -fsanitize-recover=signed-integer-overflow -DLACRE_WRAPPING -include "$here/lacre_checks.h"
   fi

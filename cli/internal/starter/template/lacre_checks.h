@@ -85,6 +85,7 @@ CHECK_NULL(qsort, void, (void *a, size_t n, size_t size, void *by), (a, n, size,
 typedef unsigned long long u64;
 __attribute__((weak)) unsigned __int128 __multi3(unsigned __int128 a, unsigned __int128 b) {
   u64 a_low = (unsigned)a;
+  __asm__("" : "+r"(a_low)); // otherwise clang 22 recognises the product, and compiles it into a call of __multi3
   u64 b_low = (unsigned)b;
   u64 a_high = (u64)a >> 32;
   u64 b_high = (u64)b >> 32;
