@@ -84,9 +84,10 @@ func ImportCSV(r io.Reader, options ImportOptions) ([][]int16, error) {
 // ReadRecording reads a recording saved by a spreadsheet, a data logger or a program. The file has one column per
 // channel (1 to sample.MaxChannels) and one row per instant, with numbers in any unit. Commas, semicolons, tabs,
 // bars or spaces separate the columns, and numbers use decimal points or commas. Titles, headers and units may
-// precede the numbers, settings may be beside them, and a footer may follow. Lines that begin with # and have no
-// further cells are comments. Empty lines and empty columns are ignored. A column of times is checked and then
-// dropped. Without such a column, an empty line among the numbers is an error, because a row may be missing there.
+// precede the numbers, settings or a column of remarks may be beside them, and a footer may follow. Lines that begin
+// with # and have no further cells are comments. Empty lines and empty columns are ignored. A column of times is
+// checked and then dropped. Without such a column, an empty line among the numbers is an error, because a row may be
+// missing there. The text must be in UTF-8, or in UTF-16 with a byte-order mark.
 //
 // A non-numeric cell, a missing cell and a gap in the times are errors, because a lost sample changes the result.
 // Ambiguous input is an error too.

@@ -61,26 +61,30 @@ func TestRecordingsAsPeopleSaveThem(t *testing.T) {
 	semicolons := written("loop 1;loop 2\n", with("%s;%s\n"))
 	tabs := written("loop 1\tloop 2\n", with("%s\t%s\n"))
 	for name, text := range map[string]string{
-		"without a header":            written("", with("%s,%s\n")),
-		"byte-order mark":             "\uFEFF" + plain,
-		"byte-order mark and comment": "\uFEFF# lane 1, \"north\"\n" + plain,
-		"Windows line ends":           strings.ReplaceAll(plain, "\n", "\r\n"),
-		"old Mac line ends":           strings.ReplaceAll(plain, "\n", "\r"),
-		"line ends of two systems":    strings.Replace(plain, "\n", "\r\n", 3),
-		"line ends written twice":     strings.ReplaceAll(plain, "\n", "\r\r\n"),
-		"no last line end":            strings.TrimSuffix(plain, "\n"),
-		"UTF-16, little-endian":       wide(strings.ReplaceAll(tabs, "\n", "\r\n"), binary.LittleEndian),
-		"UTF-16, big-endian":          wide(plain, binary.BigEndian),
-		"an old code page":            "Messung f\xfcr Spur 1 [\xb5H]\n" + plain,
-		"semicolons":                  semicolons,
-		"tabs":                        tabs,
-		"bars":                        written("loop 1|loop 2\n", with("%s|%s\n")),
-		"spaces":                      written("", with("  %s   %s \n")),
-		"a space after each comma":    written("loop 1, loop 2\n", with("%s, %s\n")),
-		"decimal commas, semicolons":  comma(semicolons),
-		"decimal commas, tabs":        comma(tabs),
-		"decimal commas, spaces":      comma(written("", with("%s %s\n"))),
-		"decimal commas, quoted":      comma(written("\"loop 1\";\"loop 2\"\n", with("\"%s\";\"%s\"\n"))),
+		"without a header":                  written("", with("%s,%s\n")),
+		"byte-order mark":                   "\uFEFF" + plain,
+		"byte-order mark and comment":       "\uFEFF# lane 1, \"north\"\n" + plain,
+		"Windows line ends":                 strings.ReplaceAll(plain, "\n", "\r\n"),
+		"old Mac line ends":                 strings.ReplaceAll(plain, "\n", "\r"),
+		"line ends of two systems":          strings.Replace(plain, "\n", "\r\n", 3),
+		"line ends written twice":           strings.ReplaceAll(plain, "\n", "\r\r\n"),
+		"no last line end":                  strings.TrimSuffix(plain, "\n"),
+		"UTF-16, little-endian":             wide(strings.ReplaceAll(tabs, "\n", "\r\n"), binary.LittleEndian),
+		"UTF-16, big-endian":                wide(plain, binary.BigEndian),
+		"remarks":                           written("a,b,Remarks,Note\n", with("%s,%s,all well,ok\n")),
+		"remarks first, semicolons":         comma(written("note;a;b\n", with("ok;%s;%s\n"))),
+		"a rate with a space":               "Sample rate,1 000\n" + plain,
+		"times with their unit":             timed("t,a,b\n", ",", each("%.3f s", .001)),
+		"times with their unit, semicolons": comma(timed("", ";", each("%.1fms", 1))),
+		"semicolons":                        semicolons,
+		"tabs":                              tabs,
+		"bars":                              written("loop 1|loop 2\n", with("%s|%s\n")),
+		"spaces":                            written("", with("  %s   %s \n")),
+		"a space after each comma":          written("loop 1, loop 2\n", with("%s, %s\n")),
+		"decimal commas, semicolons":        comma(semicolons),
+		"decimal commas, tabs":              comma(tabs),
+		"decimal commas, spaces":            comma(written("", with("%s %s\n"))),
+		"decimal commas, quoted":            comma(written("\"loop 1\";\"loop 2\"\n", with("\"%s\";\"%s\"\n"))),
 		"decimal commas in commas": written("loop 1,loop 2\n", func(_ int, a, b string) string {
 			return `"` + comma(a) +
 				`","` + comma(b) + "\"\n"
@@ -253,6 +257,11 @@ func TestRecordingsThatAreRefused(t *testing.T) {
 	plain := written("loop 1,loop 2\n", with("%s,%s\n"))
 	spoil := func(with string) string { return strings.Replace(plain, "0.25,1\n", with+"\n", 1) }
 	for _, c := range []struct{ name, text, want string }{
+		{"an old code page", "a,b\n\xb5H,\xb5H\n1,2\n", `^line 2: the text is not in UTF-8.*"CSV UTF-8"`},
+		{"only times", "time (s)\n0.000\n0.001\n0.002\n", "number of channels beside the times: 0"},
+		{"only times, with their unit", "0 ms\n1 ms\n2 ms\n", "number of channels beside the times: 0"},
+		{"times in two units", "t,a\n0 s,1\n1 ms,2\n2 s,1\n", `^line 3, column 1: "1 ms"`},
+		{"an error among remarks", "a,b,note\n1,2,ok\n1,2,#N/A\n1,2,ok\n", `^line 2, column 3`},
 		{"error value", spoil("#N/A,1"), `^line 3, column 1: "#N/A" is not a number`},
 		{"error value, quoted", spoil(`"#N/A",1`), `^line 3, column 1: "#N/A" is not a number`},
 		{"error values alone", spoil("#DIV/0!,#DIV/0!"), `^line 3, column 1: "#DIV/0!"`},
@@ -323,6 +332,23 @@ func TestRecordingsThatAreRefused(t *testing.T) {
 		got, err := ReadRecording(strings.NewReader(c.text), ImportOptions{RateHz: 1000})
 		if err == nil || !regexp.MustCompile(c.want).MatchString(err.Error()) {
 			t.Errorf("%s: %v, %v; want %s", c.name, got, err, c.want)
+		}
+	}
+}
+
+func TestUnitsAndSpacesDoNotHideAnotherRate(t *testing.T) {
+	for _, text := range []string{"t,a\n0 s,1\n1 s,5\n2 s,2\n", "Sample rate,1 000 000\na,b\n1,2\n2,1\n"} {
+		_, err := ReadRecording(strings.NewReader(text), ImportOptions{RateHz: 1000})
+		if err == nil || !strings.Contains(err.Error(), "the file states a rate of 1") {
+			t.Errorf("%q: got %v, want a refusal of the rate", text, err)
+		}
+	}
+}
+
+func TestASingleColumnIsAChannelUnlessItHasTimes(t *testing.T) {
+	for _, text := range []string{"pulses\n1\n2\n3\n", "T\n21\n20\n22\n", "T (°C)\n20\n21\n22\n"} {
+		if got, err := ImportCSV(strings.NewReader(text), ImportOptions{Scale: 1}); err != nil || len(got) != 1 {
+			t.Errorf("%q: got %v and %v, want one channel", text, got, err)
 		}
 	}
 }

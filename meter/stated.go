@@ -19,7 +19,7 @@ var (
 		`(?:time|sampl(?:e|ing))[ _]?(?:interval|period|step)|interval|(?:intervalo|período) de amostragem)|` +
 		`(?:(?:sampl(?:e|ing)|scan)[ _]?)?rate|sampl(?:e|ing)[ _]?freq(?:uency)?|fs|abtastrate|` +
 		`(?:taxa|frequência) de amostragem)(?:[ _(\[]+([\pL/]+)[)\]]?)?[\t :=]+(?:ch\d:)?` +
-		`\+?(\d+(?:[.,](\d+))?(?:e([-+]?\d{1,3}))?)[\t ]*([\pL/]*)`)
+		`\+?((?:\d{1,3}(?:\p{Zs}\d{3}\b)+|\d+)(?:[.,](\d+))?(?:e([-+]?\d{1,3}))?)[\t ]*([\pL/]*)`)
 	// unitSetting matches a setting of units, or a row that ends with a unit such as mA and gives it no number.
 	unitSetting = regexp.MustCompile(`(?:(?:\b|_|\b[VH])(?i:units?(?:_label)?|unidades?|einheit)[\t :=]+(.*))|` +
 		`\pL[\t :=(\[]+([kmµμu][VA])[)\].\t]*$`)
@@ -74,8 +74,9 @@ func checkStatedRate(notes []tabular.Row, rateHz float64) error {
 			}
 		}
 		for _, m := range rateSetting.FindAllStringSubmatch(strings.Join(texts, "\n\t"), -1) {
-			number, _ := strconv.ParseFloat(strings.Replace(m[3], ",", ".", 1), 64) // infinite if out of range
-			exponent, _ := strconv.Atoi(m[5])                                       // 0 if there is none
+			digits := strings.Join(strings.Fields(m[3]), "")                          // as in "1 000"
+			number, _ := strconv.ParseFloat(strings.Replace(digits, ",", ".", 1), 64) // infinite if out of range
+			exponent, _ := strconv.Atoi(m[5])                                         // 0 if there is none
 			name := cmp.Or(m[2], m[6])
 			stated, slack := number*rateUnit.size(name), 1e-4
 			if seconds := timeUnit.size(cmp.Or(name, "s")); seconds != 0 && m[1]+name != "" {
@@ -112,7 +113,8 @@ func checkTimeUnit(table *tabular.Numbers, c tabular.Column, rateHz float64) err
 		return nil
 	}
 	step := stepOf(c, steps(c), rateHz)
-	for _, name := range append(word.FindAllString(strings.Join(c.Names, " "), -1), settings(table.Notes)...) {
+	heading := strings.Join(c.Names, " ") + " " + c.TimeUnit
+	for _, name := range append(word.FindAllString(heading, -1), settings(table.Notes)...) {
 		seconds := timeUnit.size(name) * step
 		if seconds > 0 && (named(c) || step != 1) && math.Abs(seconds*rateHz-1) > 1e-6 { // rows may be numbered
 			return otherRate(table.Lines[1], "times "+short(step)+" "+name+" apart", 1/seconds, rateHz)

@@ -66,6 +66,9 @@ func timeColumns(table *tabular.Numbers, options ImportOptions) ([]bool, error) 
 // that could also be a channel.
 func guessTimeColumns(table *tabular.Numbers, options ImportOptions) ([]bool, error) {
 	times, even := make([]bool, len(table.Columns)), make([]bool, len(table.Columns))
+	if isOnlyTimes(table) {
+		return []bool{true}, nil
+	}
 	others, uneven := 0, false
 	for i, c := range table.Columns {
 		if times[i] = named(c); !times[i] {
@@ -92,6 +95,22 @@ func guessTimeColumns(table *tabular.Numbers, options ImportOptions) ([]bool, er
 		}
 	}
 	return times, nil
+}
+
+// isOnlyTimes reports whether a table has a single column, which rises from row to row below a heading such as "time".
+// The heading of a single column cannot be told from a title, so it is not among the column's names.
+func isOnlyTimes(table *tabular.Numbers) bool {
+	if len(table.Columns) != 1 || slices.ContainsFunc(steps(table.Columns[0]), func(d float64) bool { return d <= 0 }) {
+		return false
+	}
+	const headingRows = 2 // a name and a unit
+	var above tabular.Column
+	for _, r := range slices.Backward(table.Notes) {
+		if r.Line < table.Lines[0] && len(above.Names) < headingRows {
+			above.Names = append(above.Names, strings.TrimSpace(strings.Join(r.Cells, " ")))
+		}
+	}
+	return named(above)
 }
 
 // withoutTimes checks that no row is missing, and returns the table's columns without the time columns. The boolean
@@ -135,7 +154,7 @@ func coarse(c tabular.Column, rateHz float64) bool {
 func named(c tabular.Column) bool {
 	above := slices.Clone(c.Names)
 	slices.Reverse(above) // a unit may be in the row below its name
-	return c.Clock || slices.ContainsFunc(c.Names, timeNames.MatchString) &&
+	return c.Clock || c.TimeUnit != "" || slices.ContainsFunc(c.Names, timeNames.MatchString) &&
 		!temperature.MatchString(strings.Join(above, "/")) && !slices.ContainsFunc(c.Names, temperature.MatchString)
 }
 

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -70,9 +69,8 @@ func ParseOwners(text string) (map[string]string, error) {
 			return nil, fault(meter+1, "%.80q is not a meter id: want 1 to %d characters from a-z, 0-9, '-' and '.'", id,
 				record.MaxIDBytes)
 		}
-		if !utf8.ValidString(name) {
-			return nil, fault(owner+1,
-				"%.40q is in an old code page: save the file in UTF-8 (\"CSV UTF-8\" in a spreadsheet)", name)
+		if reason := tabular.Rounded(name); reason != "" {
+			return nil, fault(owner+1, "%s", reason)
 		}
 		if tabular.ErrorValue(name) {
 			return nil, fault(owner+1, "%.40q is a spreadsheet error, not an owner: correct the cell", name)

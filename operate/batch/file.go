@@ -7,9 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
-
-	"golang.org/x/text/encoding/charmap"
 
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/platform/tabular"
@@ -31,7 +28,7 @@ func ReadTable(path, sheet string) (t *Table, remark string, err error) {
 	case sheet != "":
 		err = errors.New("it is not a workbook, so it has no sheets: leave out --sheet")
 	default:
-		t, remark, err = fromText(file)
+		t, err = fromText(file)
 	}
 	if err != nil {
 		return nil, "", fmt.Errorf("%s: %w", path, err)
@@ -68,23 +65,16 @@ func (t *Table) dropFooter() (first int) {
 
 func isEmpty(text string) bool { return text == "" }
 
-func fromText(file []byte) (t *Table, remark string, err error) {
+func fromText(file []byte) (*Table, error) {
 	if bytes.HasPrefix(file, []byte("\xd0\xcf\x11\xe0")) {
-		return nil, "", errors.New("this is a workbook in the old format (.xls), or it is protected by a password: save " +
+		return nil, errors.New("this is a workbook in the old format (.xls), or it is protected by a password: save " +
 			"it as .xlsx without a password, or as CSV")
 	}
 	text, err := userfile.Text(file)
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
-	if !utf8.Valid(text) {
-		if text, err = charmap.Windows1252.NewDecoder().Bytes(text); err != nil {
-			return nil, "", err
-		}
-		remark = "is not in UTF-8 and was read as Windows-1252 (Western Europe, the Americas): check names with accents"
-	}
-	t, err = ParseTable(string(text))
-	return t, remark, err
+	return ParseTable(string(text))
 }
 
 func fromWorkbook(file []byte, wanted string) (t *Table, remark string, err error) {

@@ -124,6 +124,10 @@ var portuguese = map[string][]string{
 // parameterAliases is like names for the parameters of built-in modules. It has the labels of the office's forms.
 var parameterAliases = map[string][]string{"channel_delay": {"delay between channels", "atraso entre canais"}}
 
+// textColumns have identifiers or other text. All other columns have quantities, parameters or times.
+var textColumns = []string{"meter", "model", "type-approval", "module", "algorithm", "site", "seal", "table",
+	"certificate", "report", "reason", "public-key", "tls-spki", stationKey, recordDigest, serial}
+
 // unitBehind matches a column name that ends in a unit, such as "spacing (mm)" or "rate [Hz]".
 var unitBehind = regexp.MustCompile(`^(.*?)\s*[(\[]\s*([^)\]]+?)\s*[)\]]$`)
 
@@ -297,6 +301,8 @@ type layout struct {
 	unused  []string     // the columns of the register that the change cannot set
 }
 
+const unusableUnit = "%q states %q, which cannot be applied to its values: convert them, and change the heading"
+
 // layout parses the header row.
 func (t *Table) layout(head tabular.Row, wanted, ignore []string, faults *FaultsError) layout {
 	out := layout{columns: make([]cell, len(head.Cells)), ignored: ignored(head.Cells, ignore),
@@ -330,7 +336,7 @@ func (t *Table) layout(head tabular.Row, wanted, ignore []string, faults *Faults
 		case slices.ContainsFunc(out.columns, func(c cell) bool { return c.text == known }):
 			fault("%q is a second column for %s: leave one out with --ignore", name, known)
 		case headingUnits[known] != nil && !headingUnits[known].MatchString(unit):
-			fault("%q states %q, which cannot be applied to its values: convert them, and change the heading", name, unit)
+			fault(unusableUnit, name, unit)
 		default:
 			out.columns[i] = cell{text: known, unit: unit, column: i + 1, unused: !slices.Contains(accepted, known)}
 			if out.columns[i].unused {
@@ -339,6 +345,49 @@ func (t *Table) layout(head tabular.Row, wanted, ignore []string, faults *Faults
 		}
 	}
 	return out
+}
+
+// unitCell matches a cell that may be a unit, such as "mm", "[Hz]" or "1/K". The group omits the brackets.
+var unitCell = regexp.MustCompile(`^[(\[]?((?:1/)?[\pL%°][^()\[\]]*)[)\]]?$`)
+
+// isRowOfUnits reports whether a row has a unit, and nothing else in any used column. It therefore names no meter.
+func (l *layout) isRowOfUnits(row tabular.Row) bool {
+	found := false
+	for i, text := range row.Cells[:min(len(row.Cells), len(l.columns))] {
+		name := l.columns[i].text
+		if name == "" || text == "" || text == "-" {
+			continue
+		}
+		if slices.Contains(textColumns, name) || !unitCell.MatchString(tidy(text)) {
+			return false
+		}
+		found = true
+	}
+	return found
+}
+
+// applyUnits gives each column the unit that a row of units has below its heading.
+func (l *layout) applyUnits(row tabular.Row, faults *FaultsError) {
+	for i, text := range row.Cells[:min(len(row.Cells), len(l.columns))] {
+		c := &l.columns[i]
+		part := unitCell.FindStringSubmatch(tidy(text))
+		if c.text == "" || part == nil {
+			continue
+		}
+		_, unit := splitUnit("(" + part[1] + ")")
+		fault := func(format string, args ...any) {
+			reason := fmt.Sprintf(format, args...)
+			*faults = append(*faults, &tabular.Error{Line: row.Line, Column: i + 1, Reason: reason})
+		}
+		switch {
+		case c.unit != "" && c.unit != unit:
+			fault("the unit is %q here, but %q in the heading: correct one", unit, c.unit)
+		case headingUnits[c.text] != nil && !headingUnits[c.text].MatchString(unit):
+			fault(unusableUnit, c.text, unit)
+		default:
+			c.unit = unit
+		}
+	}
 }
 
 // read finds the header row, skipping any titles, and returns the lines below it. Empty cells get their defaults from
@@ -360,8 +409,15 @@ func (t *Table) read(wanted, ignore []string, all map[string]string) ([]*line, e
 			return nil, fmt.Errorf("cannot set %q for all meters: want one of %s", name, strings.Join(wanted[1:], ", "))
 		}
 	}
-	lines := make([]*line, 0, len(rows)-head-1)
-	for _, row := range rows[head+1:] {
+	header := rows[head]
+	body := rows[head+1:]
+	if len(body) > 0 && layout.isRowOfUnits(body[0]) {
+		layout.applyUnits(body[0], &faults)
+		header.Cells = slices.Concat(header.Cells, body[0].Cells) // a unit such as dd/mm/yyyy gives the order of dates
+		body = body[1:]
+	}
+	lines := make([]*line, 0, len(body))
+	for _, row := range body {
 		if len(faults) > maxFaults {
 			return nil, faults
 		}
@@ -374,7 +430,7 @@ func (t *Table) read(wanted, ignore []string, all map[string]string) ([]*line, e
 			lines = append(lines, l)
 		}
 	}
-	lines = t.resolveTimes(lines, rows[head], &faults)
+	lines = t.resolveTimes(lines, header, &faults)
 	if len(faults) > 0 {
 		return lines, faults
 	}
@@ -445,6 +501,11 @@ func (t *Table) fill(l *line, row tabular.Row, layout *layout) bool {
 			}
 			c := layout.columns[i]
 			l.cells[c.text] = cell{text, c.unit, c.column, stored.Number, c.unused}
+			isRecorded := !c.unused && slices.Contains(textColumns, c.text) // compare checks an unused cell
+			if lost := tabular.Rounded(text); lost != "" && isRecorded {
+				l.fault(c.text, "%s", lost)
+				readable = false
+			}
 		}
 	}
 	return filled && readable
@@ -481,9 +542,6 @@ func (l *line) needs(name string) string {
 // rewritten matches an identifier that a program reformatted as a quantity, such as "4711.0" for 4711.
 var rewritten = regexp.MustCompile(`^(\d+)\.0+$`)
 
-// shortened matches a long number that a spreadsheet cut to a few digits, such as "4.71E+12".
-var shortened = regexp.MustCompile(`^\d([.,]\d+)?E\+\d\d$`)
-
 // seal returns the number of the seal. It is text, but may consist only of digits, and spreadsheets tend to rewrite
 // such cells.
 func (l *line) seal() string {
@@ -491,9 +549,6 @@ func (l *line) seal() string {
 	text := l.freeText(name)
 	if m := rewritten.FindStringSubmatch(text); m != nil {
 		l.fault(name, "%q was reformatted as a quantity by the program that saved the table: write %s", text, m[1])
-	}
-	if shortened.MatchString(text) {
-		l.fault(name, "%q has lost digits: format the column as text, and write the number again", text)
 	}
 	return text
 }
@@ -537,6 +592,9 @@ func (l *line) compare(m *ledgerv1.ListedMeter, change string) {
 // locale. A second separator or an exponent removes the ambiguity.
 var thousands = regexp.MustCompile(`^[-+−]?[1-9]\d{0,2}[.,]\d{3}([^\d.,eE].*|[eE][^-+\d].*)?$`)
 
+// spacedThousands matches the whole part of a number such as "1 000".
+var spacedThousands = regexp.MustCompile(`^[-+−]?[1-9]\d{0,2}(?: \d{3}\b)+`)
+
 // quantity returns a cell in the syntax of module parameters: a number with a decimal point, followed by a unit. The
 // unit defaults to that of the column, and then to the given unit.
 func (l *line) quantity(name, usual string) string {
@@ -549,6 +607,9 @@ func (l *line) quantity(name, usual string) string {
 		return ""
 	}
 	text := strings.ReplaceAll(c.text, ",", ".")
+	if groups := spacedThousands.FindString(text); groups != "" {
+		text = strings.ReplaceAll(groups, " ", "") + text[len(groups):]
+	}
 	if last := text[len(text)-1]; last < '0' || last > '9' || strings.Trim(text, "0123456789.+-−eE ") != "" {
 		return text
 	}

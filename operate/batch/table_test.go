@@ -3,6 +3,7 @@ package batch
 import (
 	"crypto"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,6 +29,8 @@ func TestTablesAsOfficesKeepThem(t *testing.T) {
 		"capitals and blanks":    "METER,SEAL,SPACING (MM)\na,1,2500\n\u00a0b\u00a0,2,2600\n",
 		"a column is left out":   "meter,Remarks,seal,spacing\na,x,1,2500\nb,,2,2600\n",
 		"what holds for all":     "meter,seal,spacing\na,1,\nb,2,2600\n",
+		"a row of units":         "meter,seal,spacing\n,-,[mm]\na,1,2500\nb,2,2600\n",
+		"spaces in numbers":      "meter;seal;spacing\na;1;2 500\nb;2;2\u202f600\n",
 		"an empty row, no names": "meter,seal,spacing,\na,1,2500,\n,,,\nb,2,2600,\n",
 	} {
 		lines, err := read(text, wanted, []string{"remarks"}, map[string]string{"spacing": "2500"})
@@ -55,7 +58,9 @@ func TestTablesSayAllThatIsWrong(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{"a,b\n1,2\n": "the table has no header line",
-		"meter,seal\n": "no data after its header"} {
+		"meter,seal\na,S\x8bo Jo\x8bo\n": "line 2: the text is not in UTF-8",
+		"meter,spacing (mm)\n,m\na,2\n":  `the unit is "m" here, but "mm" in the heading`,
+		"meter,seal\n":                   "no data after its header"} {
 		if _, err := read(text, wanted, nil, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
@@ -78,13 +83,49 @@ func TestNumbersThatCanBeTwoAreRefused(t *testing.T) {
 
 // A program that took a seal's number for a quantity wrote another number.
 func TestNumbersOfSealsAreNoQuantities(t *testing.T) {
-	for text, want := range map[string]string{"4711": "", "4711.0": "write 4711", "12.5": "", "B-4711.0": "",
-		"4,71E+12": "has lost digits"} {
+	for text, want := range map[string]string{"4711": "", "4711.0": "write 4711", "12.5": "", "B-4711.0": ""} {
 		var faults FaultsError
 		l := &line{row: 1, cells: map[string]cell{"seal": {text: text, column: 1}}, faults: &faults}
 		if got := l.seal(); got != text || (want == "") != (len(faults) == 0) ||
 			want != "" && !strings.Contains(faults.Error(), want) {
 			t.Errorf("%q is %q with %v, want %q", text, got, faults, want)
+		}
+	}
+}
+
+func TestARowOfUnitsAppliesAndHidesNoMeter(t *testing.T) {
+	const text = "meter,spacing,from\n,m,dd/mm/yyyy\na,2,01/02/2026\n"
+	lines, err := read(text, []string{"meter", "spacing", "from"}, nil, nil)
+	if err != nil || len(lines) != 1 {
+		t.Fatalf("got %d lines and %v", len(lines), err)
+	}
+	if l := lines[0]; l.quantity("spacing", "mm") != "2 m" || !strings.HasPrefix(l.text("from"), "2026-02-01") {
+		t.Errorf("got %+v", l.cells)
+	}
+	for _, row := range []string{",abc,mm", ",,2500", "b,,mm"} {
+		if lines, err := read("meter,seal,spacing\n"+row+"\na,1,2\n", wanted, nil, nil); len(lines) != 2 {
+			t.Errorf("%q: got %d lines and %v, want 2 lines", row, len(lines), err)
+		}
+	}
+}
+
+func TestRoundedIdentifiersAreRefusedInEveryColumn(t *testing.T) {
+	quantities := []string{"rate", "channels", "spacing", "latitude", "longitude", "lane"}
+	times := []string{"from", "until", "at"}
+	for column := range names {
+		if slices.Contains(times, column) {
+			continue
+		}
+		for _, number := range []string{"2,02612E+17", "2.02612e+17", "2E+17"} {
+			text := "meter;" + column + "\na;" + number
+			if column == "meter" {
+				text = "meter;seal\n" + number + ";1"
+			}
+			_, err := read(text, []string{"meter", "seal", column}, nil, nil)
+			refused := err != nil && strings.Contains(err.Error(), "has lost digits")
+			if refused == slices.Contains(quantities, column) {
+				t.Errorf("%q: got %v", text, err)
+			}
 		}
 	}
 }

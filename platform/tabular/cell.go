@@ -1,6 +1,7 @@
 package tabular
 
 import (
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -123,6 +124,17 @@ var errorValue = regexp.MustCompile(`^#(?:#+|NV|YOK|HIÁNYZIK|NENÍ_K_DISPOZICI|
 
 // ErrorValue reports whether a cell holds the value that a spreadsheet writes for a failed formula, such as #N/A.
 func ErrorValue(cell string) bool { return errorValue.MatchString(cell) }
+
+// rounded matches a long number that a spreadsheet has cut to a few digits, such as 4.71E+12.
+var rounded = regexp.MustCompile(`^\d(?:[.,]\d+)?[Ee]\+\d+$`)
+
+// Rounded returns the reason why a cell cannot be an identifier if a spreadsheet has rounded it, and otherwise "".
+func Rounded(cell string) (reason string) {
+	if !rounded.MatchString(cell) {
+		return ""
+	}
+	return fmt.Sprintf("%.40q has lost digits: format the column as text, and write the number again", cell)
+}
 
 func kindOf(cell string) kind {
 	if cell == "" {

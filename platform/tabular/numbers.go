@@ -28,18 +28,20 @@ type Numbers struct {
 
 // Column is one column that is not empty.
 type Column struct {
-	Number int       // 1-based, as in the file
-	Names  []string  // the texts directly above it, from the bottom up
-	Clock  bool      // dates, times of day or both: Values are seconds since midnight
-	Values []float64 // one for each row
+	Number   int       // 1-based, as in the file
+	Names    []string  // the texts directly above it, from the bottom up
+	Clock    bool      // dates, times of day or both: Values are seconds since midnight
+	TimeUnit string    // that follows each number, as in "0.5 ms"; usually empty
+	Values   []float64 // one for each row
 	// Fraction and Digits give the written precision: the largest number of digits that a value has after its
 	// decimal mark, and in total.
 	Fraction, Digits int
 }
 
-// ReadNumbers reads a table of numbers. Titles, headers and units may precede the first row of numbers, settings may
-// be beside the numbers, and a footer may follow them. Every other cell must be a number, or a time in a column of
-// times. Lines that begin with # and have no further cells are comments. An error about a line is an *Error.
+// ReadNumbers reads a table of numbers. Titles, headers and units may precede the first row of numbers, settings and
+// a column of remarks may be beside the numbers, and a footer may follow them. Every other cell must be a number, or a
+// time in a column of times. Lines that begin with # and have no further cells are comments. An error about a line is
+// an *Error.
 func ReadNumbers(text string, o Options) (*Numbers, error) {
 	text, said, err := lines(text)
 	if err != nil {
@@ -62,6 +64,8 @@ func ReadNumbers(text string, o Options) (*Numbers, error) {
 	all := t.rows
 	t.rows, t.remarks = CutFooter(all, t.isComment)
 	t.notes = slices.Clone(all[len(t.rows):])
+	t.cutRemarks()
+	t.cutTimeUnits()
 	if err := t.cutSettings(); err != nil {
 		return nil, err
 	}
@@ -123,6 +127,7 @@ type table struct {
 	rows      []Row // the rows of numbers, after cutHead and cutTail
 	used      []int // the columns that are not empty, 0-based
 	remarks   []string
+	timeUnits map[int]string // that followed the numbers, by column
 }
 
 // cutTail drops comments and trailing empty rows, and finds the columns.
@@ -170,6 +175,7 @@ func (t *table) numbers() (*Numbers, error) {
 	for i, c := range t.used {
 		n.Columns[i] = Column{Number: c + 1, Names: t.names(c), Values: make([]float64, len(t.rows))}
 		n.Columns[i].Clock = kindOf(t.rows[0].cell(c)) == clock
+		n.Columns[i].TimeUnit = t.timeUnits[c]
 	}
 	for i, r := range t.rows {
 		n.Lines[i] = r.Line

@@ -1,6 +1,7 @@
 package tabular
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -31,6 +32,9 @@ func separatorOfNumbers(text string) rune {
 		if commasWithinNumbers(bare) {
 			spaced++
 		}
+	}
+	if total == 0 { // every row has a unit or a remark
+		return cmp.Or(steadySeparator(text), ',')
 	}
 	for i, s := range separators {
 		if 2*have[i] > total && (s != ',' || 2*spaced <= total) {

@@ -8,7 +8,8 @@
 //   - The column separator and the decimal mark are detected from the whole file, never cell by cell. If the file
 //     is ambiguous, the reader fails and explains how to resolve the ambiguity.
 //   - No row among the numbers is skipped. The reader sets aside only rows above the first row of numbers,
-//     comments, settings beside the numbers, and a footer. It reports the last two.
+//     comments, settings and remarks beside the numbers, and a footer. It reports all but the first two.
+//   - Text that is not UTF-8 is refused.
 //   - Every error names the line and, where applicable, the column and the cell.
 //   - Time and memory grow with the text. Its lines, its rows and the cells of a row are limited while it is read.
 package tabular
@@ -73,8 +74,21 @@ func (r Row) width() int {
 	return n
 }
 
-// lines normalises line ends and rejects too many or overlong lines. If the first line is a separator hint for
-// spreadsheets, such as "sep=;", it blanks that line and returns the separator.
+// checkEncoding fails at the first line that is not UTF-8. Nothing in such a text shows its code page.
+func checkEncoding(text string) error {
+	number := 0
+	for line := range strings.Lines(text) {
+		number++
+		if !utf8.ValidString(line) {
+			return &Error{Line: number, Reason: `the text is not in UTF-8, and its encoding is unknown: save the ` +
+				`file in UTF-8, which spreadsheets call "CSV UTF-8"`}
+		}
+	}
+	return nil
+}
+
+// lines normalises line ends, and rejects too many or overlong lines and text that is not UTF-8. If the first line is
+// a separator hint for spreadsheets, such as "sep=;", it blanks that line and returns the separator.
 func lines(text string) (_ string, separator rune, err error) {
 	if strings.Contains(text, "\r") {
 		text = strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
@@ -90,6 +104,9 @@ func lines(text string) (_ string, separator rune, err error) {
 				"a table has one row on each line; is it the right file?", MaxLineBytes)}
 		}
 		rest = rest[end+1:]
+	}
+	if err := checkEncoding(text); err != nil {
+		return "", 0, err
 	}
 	first, rest, _ := strings.Cut(text, "\n")
 	if said, ok := strings.CutPrefix(strings.Trim(first, `" `), "sep="); ok && said != "" {

@@ -1,6 +1,7 @@
 package workbook
 
 import (
+	"fmt"
 	"math"
 	"regexp"
 	"slices"
@@ -20,6 +21,15 @@ func decimal(v float64) string {
 		return "0"
 	}
 	return strconv.FormatFloat(rounded, 'f', -1, 64)
+}
+
+// hasLostDigits reports whether the whole part of a number has more digits than spreadsheets keep.
+func hasLostDigits(v float64) bool { return math.Abs(v) >= math.Pow10(digits) }
+
+// roundedCell returns the cell of a number that has lost digits, as a long identifier does unless it is text.
+func roundedCell(v float64) Cell {
+	return Cell{Fault: fmt.Sprintf("%.40q has lost digits: format the column as text, and write the number again",
+		decimal(v))}
 }
 
 // format describes how a sheet displays a number, as far as the display adds meaning.
@@ -176,6 +186,8 @@ func (f format) show(v float64, epoch time.Time) Cell {
 		return f.otherwise.show(v, epoch)
 	case f.date || f.clock:
 		return Cell{Text: f.moment(v, epoch)}
+	case hasLostDigits(v):
+		return roundedCell(v)
 	case f.share:
 		return Cell{Text: decimal(100*v) + "%"}
 	case len(f.mask) > 1 && !strings.ContainsAny(text, ".-"):

@@ -169,6 +169,9 @@ func openCell(d *xml.Decoder, e xml.StartElement) (cell Cell, err error) {
 		if err != nil {
 			return cell, fmt.Errorf("%.40q is not a number: %w", value, err)
 		}
+		if hasLostDigits(v) {
+			return roundedCell(v), nil
+		}
 		if kind == "percentage" {
 			return Cell{Text: decimal(100*v) + "%"}, nil
 		}

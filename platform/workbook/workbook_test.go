@@ -121,6 +121,22 @@ func TestWhatAFormulaLacksIsSaid(t *testing.T) {
 	}
 }
 
+func TestALongNumberHasLostDigits(t *testing.T) {
+	for value, lost := range map[string]bool{"999999999999999": false, "1E15": true, "2.02612150000471E17": true} {
+		for _, parts := range []map[string]string{
+			sheetML(`<row><c><v>` + value + `</v></c></row>`),
+			sheetML(`<row><c s="4"><v>` + value + `</v></c></row>`), // shown as BR-001
+			{"content.xml": string(openSheet(`<table:table-row><table:table-cell office:value-type="float" ` +
+				`office:value="` + value + `"><text:p>` + value + `</text:p></table:table-cell></table:table-row>`))},
+		} {
+			_, err := Read(archive(t, parts), 100)
+			if lost != (err != nil) || lost && !strings.Contains(err.Error(), "has lost digits") {
+				t.Errorf("%s: got %v", value, err)
+			}
+		}
+	}
+}
+
 const office = `<office:document-content xmlns:office="urn:oasis:names:tc:opendocument:xmlns:office:1.0" ` +
 	`xmlns:table="urn:oasis:names:tc:opendocument:xmlns:table:1.0" xmlns:text="urn:oasis:names:tc:opendocument:xmlns:text:1.0" ` +
 	`xmlns:style="urn:oasis:names:tc:opendocument:xmlns:style:1.0">`

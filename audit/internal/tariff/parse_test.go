@@ -94,7 +94,7 @@ func TestAFileAsPeopleSaveItHasTheSameMeaning(t *testing.T) {
 		{header, header + ",Remarks", "12-25,,", "12-25,,,Natal"},
 		{":00", ":00:00"},
 		{"18:00", "6:00 PM", "24:00", "12:00:00 AM"},
-		{"á", "\xe1", "mon-fri", "Mon \x96 Fri"},
+		{"mon-fri", "Mon – Fri"},
 		{"2026-05-01", "01.05.2026", "2026-12-25", "25.12.2026"},
 		{"2026-05-01", "5/1/2026", "2026-12-25", "12/25/2026"},
 		{header, "Tarifa branca,,,\n,,,\nPeriod,Day,Start,End"},

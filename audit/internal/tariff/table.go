@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/platform/tabular"
@@ -69,7 +68,7 @@ func readRows(content []byte) ([]tabular.Row, error) {
 		return nil, err
 	}
 	lineEnds := strings.NewReplacer("\r\n", "\n", "\r", "\n")
-	lines := strings.Split(lineEnds.Replace(toUTF8(text)), "\n")
+	lines := strings.Split(lineEnds.Replace(string(text)), "\n")
 	for i, line := range lines {
 		if isComment(line) {
 			lines[i] = ""
@@ -90,18 +89,6 @@ func readRows(content []byte) ([]tabular.Row, error) {
 // isComment reports whether line begins with "# ", perhaps in quotes. The space distinguishes a comment from a failed
 // formula, such as #REF!.
 func isComment(line string) bool { return strings.HasPrefix(strings.TrimLeft(line, `" `)+" ", "# ") }
-
-// toUTF8 reads text that is not UTF-8 as Western European Windows saves it. A wrong guess can only misspell a name.
-func toUTF8(text []byte) string {
-	if utf8.Valid(text) {
-		return string(text)
-	}
-	var out strings.Builder
-	for _, b := range text {
-		out.WriteRune(rune(b))
-	}
-	return strings.ReplaceAll(out.String(), "\u0096", "–")
-}
 
 // isHeader reports whether row has most of the headings.
 func isHeader(row tabular.Row) bool {

@@ -12,7 +12,6 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/internal/intake/intervalfile"
-	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
 // CountsForm is the help text on the recordings of an interval meter.
@@ -60,6 +59,8 @@ func (r *RecordingFlags) TableFlags(f *pflag.FlagSet) {
 		"the rows with this `COLUMN=MARK` are measured, as in Quality=G (repeat)")
 	f.StringArrayVar(&t.SkippedMarks, "skip-mark", nil,
 		"the rows with this `COLUMN=MARK` are not measured: leave a gap for each (repeat)")
+	f.StringArrayVar(&t.LengthColumns, "length-column", nil,
+		"this `COLUMN=UNIT` has the length of each row in s, min or h, as in Mins=min (repeat)")
 	f.StringVar(&t.MeterNumber, "meter-number", "", "read only the rows of the meter with this `NUMBER` in the table")
 	f.BoolVar(&r.renumbered, "renumbered", false,
 		"the table is of the same meter as the earlier ones, although it has another meter number")
@@ -94,6 +95,8 @@ func (r *RecordingFlags) tableOptions(a *App) (intervalfile.Options, error) {
 	o.DecimalComma = r.Options.DecimalComma
 	o.Zone = a.Zone.Given
 	o.SeveralFiles = len(r.Files) > 1
+	o.Remembered = r.Remembered
+	o.Attested = r.rerun
 	return o, err
 }
 
@@ -115,7 +118,7 @@ func (r *RecordingFlags) ReadCounts(a *App) ([]*intervalfile.Table, error) {
 		if err := checkCompanion(file); err != nil {
 			return nil, err
 		}
-		content, err := userfile.Read(file, intervalfile.MaxBytes)
+		content, err := r.readFile(file, intervalfile.MaxBytes)
 		if err != nil {
 			return nil, err
 		}
@@ -140,6 +143,7 @@ func (r *RecordingFlags) ParseCounts(a *App, file string, content []byte) (*inte
 	for _, remark := range table.Remarks {
 		a.Say("%s: %s", file, remark)
 	}
+	r.Answered = append(r.Answered, table.Answers...)
 	return table, nil
 }
 

@@ -13,7 +13,7 @@ import (
 
 // ListRecordings replaces each folder among paths with its recordings. It leaves out the reference table, which a
 // folder or a pattern such as *.csv may include.
-func (a *App) ListRecordings(paths []string, reference string) ([]string, error) {
+func ListRecordings(paths []string, reference string) ([]string, error) {
 	isTable := func(file string) bool { return reference != "" && SameFile(file, reference) }
 	var files []string
 	for _, path := range paths {
@@ -29,20 +29,13 @@ func (a *App) ListRecordings(paths []string, reference string) ([]string, error)
 			return nil, Usage("the folder %s has no .csv, .tsv, .txt or .wav file: give the recordings by name", path)
 		}
 
-		// Release 0.5.0 ignored WAV files, and a folder of text recordings must keep its result.
 		texts = slices.DeleteFunc(texts, isTable)
-		if len(texts) == 0 {
-			files = append(files, sounds...)
-			continue
+		if len(texts) > 0 && len(sounds) > 0 {
+			return nil, Usage("the folder %s has both WAV files and text files, such as %s and %s: give the "+
+				"recordings by name, as in %s", path, filepath.Base(sounds[0]), filepath.Base(texts[0]),
+				filepath.Join(path, "*"+filepath.Ext(sounds[0])))
 		}
-		files = append(files, texts...)
-		for _, sound := range sounds {
-			if !slices.ContainsFunc(paths, func(given string) bool { return filepath.Clean(given) == sound }) {
-				a.Say("warning: WAV files such as %s are left out, because their folder has text recordings; to "+
-					"include them, give them by name", sound)
-				break
-			}
-		}
+		files = slices.Concat(files, texts, sounds)
 	}
 	return slices.DeleteFunc(files, isTable), nil
 }
@@ -87,7 +80,7 @@ func LabReader(remarks io.Writer, valued bool) labtest.Reader {
 		options := meter.ImportOptions{Scales: r.Scales, Offset: r.Offset, Wide: r.Wide, DecimalComma: r.DecimalComma,
 			Whole: r.Whole, RateHz: float64(rateMillihertz) / 1000}
 		t := Fitting{Recording: RecordingFlags{Files: []string{path}, Options: options, separator: r.Separator,
-			times: r.TimeColumn, Valued: valued}}
+			times: r.TimeColumn, Valued: valued, rerun: r.Rerun}}
 		vectors, err := t.Vectors(a, &setup.Schema, [][]int64{setup.Parameters})
 		if err != nil {
 			return nil, err

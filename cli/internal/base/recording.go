@@ -2,6 +2,7 @@ package base
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -54,6 +55,10 @@ type RecordingFlags struct {
 	// MeterNumbers identify the meter. Each table that is read must agree with them, and adds its own.
 	MeterNumbers intervalfile.MeterNumbers
 	renumbered   bool
+	// Remembered are the meter's answers about the columns of its tables, and Answered are those of the flags.
+	Remembered, Answered intervalfile.ColumnAnswers
+
+	rerun bool // the files are those of a type test's report
 
 	statedHz map[string]float64 // the rates of the WAV files that Read returned, by name
 }
@@ -115,7 +120,7 @@ func (r *RecordingFlags) Read(a *App) ([][][]int16, error) {
 	if !reflect.ValueOf(r.table).IsZero() {
 		return nil, Usage("only an interval meter takes --import-column, --export-column, --energy-unit, --energy, " +
 			"--net, --add-columns, --times, --midnight, --date-order, --skip-estimates, --meter-number, " +
-			"--measured-mark, --skip-mark, --clock, --numbered-minutes, " +
+			"--measured-mark, --skip-mark, --length-column, --clock, --numbered-minutes, " +
 			"--empty-cells, --decimal-point, --thousands, --ignore-column and --ignore-line: leave them out")
 	}
 	switch runes := []rune(r.separator); {
@@ -144,7 +149,7 @@ func (r *RecordingFlags) Read(a *App) ([][][]int16, error) {
 		if err := checkCompanion(file); err != nil && r.Options.Scale == 0 && r.Options.Scales == nil {
 			return nil, err // with --scale, the user has supplied what the data file lacks
 		}
-		recording, err := importFile(file, r.Options)
+		recording, err := r.importFile(file, r.Options)
 		if err == nil && r.Options.Scale == 0 && r.Options.Scales == nil {
 			recording, err = r.scaled(a, file, recording)
 		}
@@ -198,7 +203,7 @@ func (r *RecordingFlags) scaled(a *App, file string, recording *meter.Recording)
 		options.Scales = append(options.Scales, r.scaleOf(channel))
 		options.Units = append(options.Units, [2]string{"V", "A"}[channel%2])
 	}
-	recording, err := importFile(file, options)
+	recording, err := r.importFile(file, options)
 	if err != nil {
 		return nil, fmt.Errorf("%w: compare the order and the units of the columns with the instrument's and with the "+
 			"meter's parameters, or give --scale", err)
@@ -238,7 +243,7 @@ func IntervalParameters(parameters []int64) []int64 {
 	return p
 }
 
-func importFile(file string, options meter.ImportOptions) (*meter.Recording, error) {
+func (r *RecordingFlags) importFile(file string, options meter.ImportOptions) (*meter.Recording, error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return nil, err
@@ -259,6 +264,13 @@ func importFile(file string, options meter.ImportOptions) (*meter.Recording, err
 	if err := intervalfile.CheckFormat(head); err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
+	if r.rerun {
+		tested, err := r.readFile(file, meter.MaxRecordingBytes)
+		if err != nil {
+			return nil, err
+		}
+		content.Reset(bytes.NewReader(tested))
+	}
 	recording, err := meter.ReadRecording(content, options)
 	if errors.Is(err, meter.ErrTimeColumn) {
 		return nil, fmt.Errorf("%s: %w; to choose the column of times, give --time-column NUMBER or --time-column none",
@@ -268,6 +280,15 @@ func importFile(file string, options meter.ImportOptions) (*meter.Recording, err
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	return recording, nil
+}
+
+// readFile returns the content of a recording.
+func (r *RecordingFlags) readFile(file string, maxBytes int64) ([]byte, error) {
+	content, err := userfile.Read(file, maxBytes)
+	if err != nil || !r.rerun {
+		return content, err
+	}
+	return labtest.AsTested(content)
 }
 
 // maxConfigurationBytes limits the .cfg file beside a .dat file.

@@ -15,11 +15,11 @@ import (
 
 func declareOneDirection(flags *pflag.FlagSet, confirmed *bool) {
 	flags.BoolVar(confirmed, "one-direction", false,
-		"sign zero for the direction that a table lacks, although the meter seems to have energy in it")
+		"the meter had no energy in the direction that a table lacks: sign zero for it")
 }
 
-// checkLack reports that new intervals of a table are signed with a zero for the direction that the table lacks. It
-// fails if the meter seems to have energy in that direction, unless the user has confirmed the zero.
+// checkLack fails unless the user has confirmed the zero that is signed for the direction that a table lacks. An
+// earlier confirmation counts only while nothing shows energy in that direction.
 func (j *journal) checkLack(a *base.App, file string, lack *intervalfile.Lack) error {
 	if lack == nil {
 		return nil
@@ -31,12 +31,18 @@ func (j *journal) checkLack(a *base.App, file string, lack *intervalfile.Lack) e
 	if evidence == "" && j.hasEnergy(lack.Direction) {
 		evidence = "this meter has signed " + name + " before"
 	}
-	if evidence != "" && !j.oneDirection {
+	switch {
+	case j.oneDirection && evidence == "":
+		j.noEnergy = name
+	case j.oneDirection: // the zero applies to this command only
+	case evidence != "":
 		return base.Usage("%s gives no %s, but %s, and a signed zero cannot be replaced: %s; if the %[2]s was zero "+
 			"throughout, give --one-direction", file, name, evidence, join)
+	case j.noEnergy != name:
+		return base.Usage("%s gives no %s, and a signed zero cannot be replaced: if the meter has %[2]s, %[3]s; if it "+
+			"has none, give --one-direction once", file, name, join)
 	}
-	a.Say("warning: %s gives no %s, so the %[2]s is signed as zero and cannot be added later; if the meter has "+
-		"%[2]s, %[3]s", file, name, join)
+	a.Say("%s gives no %s, so the %[2]s is signed as zero, as --one-direction has confirmed", file, name)
 	return nil
 }
 

@@ -19,10 +19,17 @@ func hoursFrom(hour int, head string, rows ...string) string {
 	return head
 }
 
-func hourlyImporter() *Importer {
+func newHourlyImporter() *Importer {
 	parameters := interval.TypicalParameters()
 	parameters[interval.ParameterLength] = 60
 	return NewImporter(parameters)
+}
+
+// hourlyImporter returns a meter which remembers that it has no export.
+func hourlyImporter() *Importer {
+	im := newHourlyImporter()
+	im.signed.noEnergy = "export"
+	return im
 }
 
 // sendFiles is like importHourly for several files, which are named a.csv, b.csv and so on.
@@ -88,7 +95,7 @@ var directionCases = []struct {
 	{"two metering points", filesOf(titled("EAN: 541448001\n"+importHead), exported("EAN: 541448002\n"+exportHead)),
 		"", "--renumbered", joinedSum},
 
-	{"export alone", filesOf(exportFile), "", "--export-column 2", "3 from 20 00h: 0/6"},
+	{"export alone", filesOf(exportFile), "--one-direction", "--export-column 2", "3 from 20 00h: 0/6"},
 	{"a column of export is left out", filesOf(hourlyTable(bothHead, "9;0", "5;2")),
 		secondColumn, "--one-direction", twoHours},
 	{"a column without export is left out", filesOf(hourlyTable(bothHead, "9;0", "5;0")), secondColumn, "", twoHours},
@@ -187,7 +194,7 @@ func TestJoinedFilesKeepTheirRegisters(t *testing.T) {
 	}
 }
 
-func TestAMissingDirectionIsReportedBeforeItIsSigned(t *testing.T) {
+func TestAMissingDirectionIsConfirmedBeforeItIsSigned(t *testing.T) {
 	type command struct {
 		files       []File
 		flags, said string
@@ -196,14 +203,18 @@ func TestAMissingDirectionIsReportedBeforeItIsSigned(t *testing.T) {
 	later := hoursFrom(3, importHead, "9", "4")
 	for name, commands := range map[string][]command{
 		"import first": {
-			{filesOf(importFile), "", "the export is signed as zero and cannot be added later", 1},
+			{filesOf(importFile), "", "if it has none, give --one-direction", 0},
+			{filesOf(importFile), "--one-direction", "the export is signed as zero", 1},
 			{filesOf(exportFile), "--export-column 2", "already signed with an export of zero", 0},
 			{filesOf(importFile, exportFile), "", "when a file of import is sent alone", 0},
 			{filesOf(hoursFrom(3, exportHead, "2", "1")), "--export-column 2", "has signed import before", 0},
-			{filesOf(later), "", "another --recording", 1},
+			{filesOf(later), "", "as --one-direction has confirmed", 1},
+			{filesOf(hoursFrom(5, bothHead, "9;2", "4;1")), "", "", 1},
+			{filesOf(hoursFrom(7, importHead, "9", "4")), "", "has signed export before", 0},
 		},
 		"export first": {
-			{filesOf(exportFile), "--export-column 2", "the import is signed as zero", 1},
+			{filesOf(exportFile), "--export-column 2", "if it has none, give --one-direction", 0},
+			{filesOf(exportFile), "--export-column 2 --one-direction", "the import is signed as zero", 1},
 			{filesOf(importFile), "", "already signed with an import of zero", 0},
 		},
 		"both first": {
@@ -211,13 +222,14 @@ func TestAMissingDirectionIsReportedBeforeItIsSigned(t *testing.T) {
 			{filesOf(importFile), "", "nothing is new", 0},
 			{filesOf(later), "", "--one-direction", 0},
 			{filesOf(later), "--one-direction", "signed as zero", 1},
+			{filesOf(hoursFrom(5, importHead, "9", "4")), "", "has signed export before", 0},
 		},
 		"the rest follows": {
 			{filesOf(importFile, hourlyTable(exportHead, "3", "2")), "", "the export is missing for 1 of", 1},
 			{filesOf(importFile, exportFile), "", "1 of its 3 intervals are new", 1},
 		},
 	} {
-		im := hourlyImporter()
+		im := newHourlyImporter()
 		for i, c := range commands {
 			var messages strings.Builder
 			vectors, err := sendFiles(im, c.files, c.flags, &messages)

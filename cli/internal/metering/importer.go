@@ -15,6 +15,7 @@ import (
 type Importer struct {
 	signed  *journal
 	numbers intervalfile.MeterNumbers
+	answers intervalfile.ColumnAnswers
 }
 
 // NewImporter returns the Importer of a meter that has signed nothing.
@@ -35,7 +36,7 @@ type File struct {
 // ImportFiles is like Import for several files in one command.
 func (im *Importer) ImportFiles(args []string, files []File, now time.Time, messages io.Writer) ([][][]int16, error) {
 	app := &base.App{Err: messages}
-	recording := base.RecordingFlags{MeterNumbers: im.numbers}
+	recording := base.RecordingFlags{MeterNumbers: im.numbers, Remembered: im.answers}
 	flags := pflag.NewFlagSet("send", pflag.ContinueOnError)
 	flags.SetOutput(messages)
 	declareRecordingFlags(app, &recording, flags)
@@ -72,5 +73,6 @@ func (im *Importer) ImportFiles(args []string, files []File, now time.Time, mess
 		}
 	}
 	im.numbers = recording.MeterNumbers
+	im.answers = im.answers.With(recording.Answered)
 	return vectors, nil
 }

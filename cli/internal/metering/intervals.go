@@ -54,7 +54,8 @@ type journal struct {
 	parameters []int64
 	minutes    uint32
 
-	oneDirection bool // --one-direction
+	oneDirection bool   // --one-direction
+	noEnergy     string // see tableAnswers.NoEnergy
 
 	versions map[uint32][]version // by the interval's start
 	closing  map[uint32][2]uint64 // registers at the end of each valid sample, by that time

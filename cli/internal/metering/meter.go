@@ -38,6 +38,7 @@ type MeterFlags struct {
 	current      *meter.Registration // cached by the method registration
 	numbers      *numberStore        // to be saved before a table of intervals is signed
 	recordings   *recordingStore     // nil unless repeating the command is safe because of it
+	answers      *answerStore        // nil unless tables of intervals are sent
 
 	summarises bool // the command has --details, so SendBeside may print a summary
 

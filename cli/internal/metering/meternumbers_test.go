@@ -120,11 +120,6 @@ func TestASecondTableIsComparedWithTheFirst(t *testing.T) {
 		{"Meter=120", "Meter=12", changes},
 		{`EAN=="` + ean + `"`, "EAN=" + ean, ""},
 		{`EAN="=""` + ean + `"""`, "EAN='" + ean, ""},
-		{"EAN=" + ean, "EAN=5.41449E+17", "rounded"},
-		{"EAN=5,41449E+17", "EAN=5,41449E+17", "rounded"},
-		{"EAN=5.41449E+17", "EAN=" + ean, "rounded"},
-		{"EAN=" + ean + "|Meter=A1", "EAN=5.41449E+17|Meter=A1", ""},
-		{"EAN=5.41449E+17|Meter=A1", "EAN=5.41449E+17|Meter=B2", changes},
 	} {
 		sendings := []sending{{day: 1, numbers: c.first}, {day: 2, numbers: c.second, refusal: c.refusal}}
 		if c.refusal != "" {
@@ -132,6 +127,19 @@ func TestASecondTableIsComparedWithTheFirst(t *testing.T) {
 		}
 		sendAll(t, sendings...)
 	}
+}
+
+func TestARoundedNumberIsRefused(t *testing.T) {
+	const rounded = "5,41449E+17"
+	inColumn := filesOf(marked("EAN", rounded, rounded))
+	inTitle := filesOf(titled("EAN;" + rounded + "\n" + importHead))
+	later := filesOf(hoursFrom(3, "start;Wh;EAN", "9;"+rounded, "5;"+rounded))
+	runSteps(t, step{inTitle, "", "has lost digits"}, step{inTitle, "--ignore-line 1", threeHours})
+	runSteps(t,
+		step{inColumn, secondColumn, "has lost digits"},
+		step{inColumn, ignoringThird, threeHours},
+		step{later, secondColumn, "cannot be compared"},
+		step{later, secondColumn + " " + confirmed, laterHours})
 }
 
 func TestAFormerNumberIsValidUntilTheRenumbering(t *testing.T) {
@@ -215,7 +223,11 @@ func TestOrdinaryColumnsAreNotMeterNumbers(t *testing.T) {
 		"Mean=10000", "Tripod=10000", "Product=10000", "Tennis=10000", "Meter type=10000", "Meter reading=10000",
 		"Customer number=10000", "Service=10000", "Supply=10000", "Id=10000",
 	} {
-		if importer := sendAll(t, sending{1, column, "", ""}); len(importer.numbers) > 0 {
+		flags := "--ignore-column 3" // which hides no meter number
+		if strings.HasPrefix(column, "title ") {
+			flags = ""
+		}
+		if importer := sendAll(t, sending{day: 1, numbers: column, flags: flags}); len(importer.numbers) > 0 {
 			t.Errorf("%s gives the meter numbers %+v", column, importer.numbers)
 		}
 	}

@@ -50,7 +50,9 @@ remembers the tables' meter numbers, and a table with another number is refused.
 If only the number has changed, give --renumbered once.
 
 If import and export are in separate files, give both in one command. A
-direction that is missing is signed as zero, and cannot be added later.
+missing direction needs --one-direction, because it is signed as zero and cannot
+be added later. The meter's directory remembers that answer, and those about
+unknown marks and columns.
 
 A signed interval cannot be replaced. --dry-run shows how a table is understood,
 with its period, total and gaps. It uses the registration in the meter's
@@ -132,7 +134,7 @@ Exit code:
 		"whole", "time-column", "decimal-comma", "zone", "import-column", "export-column", "energy-unit", "energy",
 		"decimal-point", "thousands", "net", "add-columns", "times", "midnight", "date-order", "skip-estimates",
 		"meter-number", "renumbered", "ignore-column", "ignore-line", "empty-cells", "one-direction",
-		"measured-mark", "skip-mark", "clock", "numbered-minutes")
+		"measured-mark", "skip-mark", "clock", "numbered-minutes", "length-column")
 	return c
 }
 
@@ -269,7 +271,11 @@ func (m *MeterFlags) readTables(a *base.App, r *base.RecordingFlags, to *meter.R
 	if m.numbers, err = readNumbers(dir); err != nil {
 		return nil, err
 	}
+	if m.answers, err = readAnswers(dir); err != nil {
+		return nil, err
+	}
 	r.MeterNumbers = m.numbers.numbers
+	r.Remembered = m.answers.remembered.Columns
 	tables, err := r.ReadCounts(a)
 	if err != nil {
 		return nil, err
@@ -282,6 +288,7 @@ func (m *MeterFlags) readTables(a *base.App, r *base.RecordingFlags, to *meter.R
 	}
 	planned := &sendPlan{journalLength: signed.length}
 	signed.oneDirection = m.oneDirection
+	signed.noEnergy = m.answers.remembered.NoEnergy
 	for _, table := range tables {
 		file := table.Name
 		samples, err := signed.plan(a, file, table, time.Now())
@@ -295,6 +302,7 @@ func (m *MeterFlags) readTables(a *base.App, r *base.RecordingFlags, to *meter.R
 		planned.previews = append(planned.previews,
 			preview{File: file, Samples: len(samples), Table: previewTable(table, samples, signed.parameters)})
 	}
+	m.answers.given = tableAnswers{Columns: r.Answered, NoEnergy: signed.noEnergy}
 	return planned, nil
 }
 

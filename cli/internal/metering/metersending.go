@@ -179,6 +179,9 @@ func (m *MeterFlags) record(ctx context.Context, opened *meter.Meter, s *meter.R
 	if err := m.numbers.save(); err != nil {
 		return sent, err
 	}
+	if err := m.answers.save(); err != nil {
+		return nil, err
+	}
 	for i := range n {
 		one, channels, err := next(s, i)
 		if err != nil {

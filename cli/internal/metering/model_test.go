@@ -31,8 +31,7 @@ import (
 // The model has only the headings and marks in modelwords_test.go, so add those of any export that is misread. It
 // leaves out these cases, in which nothing in the file shows that the reading is wrong:
 //
-//   - an estimate without a mark, with an unknown mark under an unknown heading, or with an unknown mark that every
-//     row has;
+//   - an estimate without a mark, or with an unknown word or letter under an unknown heading;
 //   - another meter's table if it has no known heading for its number, or if no earlier table had a number;
 //   - a total that is not called one and includes more than the chosen columns;
 //   - `1.234` for 1234 in a table that commas separate;

@@ -219,13 +219,15 @@ func (h *household) addEnergyColumns() {
 		net := func(r row) string { return h.number(r.energy(interval.Import) - r.energy(interval.Export)) }
 		args = []string{"--import-column", h.addValues(pick(h, h.words.net, names[0]), net)}
 		h.answer("--net")
-		h.answer("--one-direction") // is asked only of a file without a negative number
 	case registerRows:
 		args = h.addRegisterColumns(names)
 	default:
 		args = h.addPartColumns(names)
 	}
 	args = h.splitColumns(first, args)
+	if h.directions == 1 || h.layout == netColumn { // a net column without a negative number has one direction
+		h.answer("--one-direction")
+	}
 	h.answer(args...)
 	h.answers["--export-column"] = args
 	if h.unitPlace == unitInColumn {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
 )
 
@@ -176,14 +175,12 @@ func (h *household) encode(text string) (file []byte, description string) {
 	case "no final LF":
 		text = strings.TrimSuffix(text, "\n")
 	}
-	encoding := h.oneQuirkOf("UTF-8", "UTF-8", "UTF-8 with a BOM", "UTF-16", "Windows-1252")
+	encoding := h.oneQuirkOf("UTF-8", "UTF-8", "UTF-8 with a BOM", "UTF-16")
 	switch encoding {
 	case "UTF-8 with a BOM":
 		text = "\ufeff" + text
 	case "UTF-16":
 		text = must(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text))
-	case "Windows-1252":
-		text = must(charmap.Windows1252.NewEncoder().String(text))
 	}
 	return []byte(text), encoding + ", " + lineEnds
 }

@@ -78,14 +78,19 @@ func (h *household) addLengthColumn() {
 func (h *household) addPlainLengths() {
 	unit := pick(h, time.Second, time.Minute)
 	heading := pick(h, "Duration", "Interval length", "Resolution", "Dauer")
-	labelled := heading + map[time.Duration]string{time.Second: " (s)", time.Minute: " (min)"}[unit]
-	if !h.quirk("lengths have no unit", 2) {
+	symbol := map[time.Duration]string{time.Second: "s", time.Minute: "min"}[unit]
+	labelled := heading + " (" + symbol + ")"
+	switch {
+	case h.quirk("lengths have an unknown heading", 3):
+		heading = pick(h, "Mins", "Step", "Len")
+	case !h.quirk("lengths have no unit", 2):
 		heading = labelled
-	} else if h.spans != nil {
+	case h.spans != nil:
 		c := len(h.columns)
 		h.addLengthUnit = func() { h.columns[c].heading = labelled }
 	}
-	h.addColumn(heading, func(r row) string { return fmt.Sprint(int64(h.lengthOf(r) / unit)) })
+	number := h.addColumn(heading, func(r row) string { return fmt.Sprint(int64(h.lengthOf(r) / unit)) })
+	h.answer("--length-column", number+"="+symbol)
 }
 
 // shorten replaces each row by its short rows. A mishap befalls only one of them, which spoils the interval.

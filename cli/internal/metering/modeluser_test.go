@@ -200,8 +200,15 @@ func (t *trial) answerTo(refusal error, args []string) []string {
 			return []string{flag}
 		}
 	}
+	// The true lengths and marks are given by now, so any other column says nothing about the chosen energies.
+	if m := unexplainedColumn.FindStringSubmatch(refusal.Error()); m != nil {
+		return []string{"--ignore-column", m[1] + m[2]}
+	}
 	return nil
 }
+
+// unexplainedColumn matches the value that a refusal advises for ignoring a column of numbers.
+var unexplainedColumn = regexp.MustCompile(`numbers of unknown meaning.*?--ignore-column (?:(\d+)|"([^"]+)")`)
 
 // asksAboutPoint reports whether a refusal asks if a metering point has both directions, as every point of the model
 // does. The files leave that open if only those of one direction have the title with its number.

@@ -44,6 +44,8 @@ var twoReadings = []struct {
 	{marked("status", "0", "idle"), secondColumn, markReadings("idle")},
 	{marked("Quality", "A", "Z"), secondColumn, map[string]string{"--ignore-column 3": threeHours}},
 	{marked("Quality", "manual", "manual"), secondColumn, map[string]string{"--measured-mark 3=manual": threeHours}},
+	{marked("Quality", "SLP", "SLP"), secondColumn, map[string]string{"--measured-mark 3=SLP": threeHours}},
+	{marked("Quality", "0", "0"), secondColumn, map[string]string{"--measured-mark 3=0": threeHours}},
 	{marked("Quality", "67", "67"), secondColumn, map[string]string{"--measured-mark 3=67": threeHours}},
 	{"# Z is an estimate\n" + marked("Quality", "Z", "Z"), secondColumn,
 		map[string]string{"--measured-mark 3=Z": threeHours}},
@@ -55,6 +57,13 @@ var twoReadings = []struct {
 	// Meters.
 	{hourlyTable("start;Wh;Equipment", "9;31774820", "5;31774820", "4;34019257"), secondColumn,
 		map[string]string{"--meter-number 31774820": twoHours, "--ignore-column 3": threeHours}},
+
+	// Columns of numbers.
+	{marked("Mins", "60", "20"), secondColumn,
+		map[string]string{"--length-column 3=min": twoHours, "--ignore-column 3": threeHours}},
+	{marked("Code", "1", "1"), secondColumn, map[string]string{"--measured-mark 3=1": threeHours}},
+	{hourlyTable("start;Import L1 Wh;Import L2", "9;10000", "5;20000"), secondColumn,
+		map[string]string{"--ignore-column 3": twoHours}},
 
 	// Totals.
 	{hourlyTable("start;House Wh;Kitchen Wh;Garage Wh", "5;3;2", "3;2;1"), "--import-column *",
@@ -115,15 +124,12 @@ func TestEachNamedFlagGivesItsReading(t *testing.T) {
 func TestTablesWithOneReadingNeedNoAnswer(t *testing.T) {
 	const periods = "from;to;import Wh\n"
 	for _, c := range []struct{ text, flags, want string }{
-		{marked("Quality", "Final", "Final"), secondColumn, threeHours},
-		{marked("Quality", "0", "0"), secondColumn, threeHours},
 		{marked("Measured", "yes", "yes"), secondColumn, threeHours},
 		{marked("remarks", "measured", "new fuse"), secondColumn, threeHours},
 		{hourlyTable("start;Wh;Quality", "9;A", "5;A", ";X"), secondColumn, twoHours},
 		{hourlyTable("start;Wh;Quality", "9;A", "5;A", "4;X"), "--import-column 2_where_3=A", twoHours},
 		{hourlyTable("start;House Wh;Kitchen Wh;Garage Wh", "9;0;0", "5;0;0"), "--import-column *", twoHours},
 		{hourlyTable("start;import Wh;Reactive (varh)", "9;10000", "5;20000"), secondColumn, twoHours},
-		{hourlyTable("start;Import L1 Wh;Import L2", "9;10000", "5;20000"), secondColumn, twoHours},
 
 		{hoursOf(longDay, "Start", 0, 1), inMadrid, "2 from 26 22h: 1/0"},
 		{hoursOf(longDay, "End", 1, 2) + "\n" + longDay + ";02:00;7\n" + longDay + ";03:00;3", inMadrid,

@@ -30,13 +30,11 @@ func numberedDay(format string, hours int) string {
 
 // importHourly imports a table for an hourly meter. Flags are separated by spaces, and _ stands for a space in one.
 func importHourly(text, flags string, messages io.Writer) ([][][]int16, error) {
-	parameters := interval.TypicalParameters()
-	parameters[interval.ParameterLength] = 60
 	args := strings.Fields(flags)
 	for i := range args {
 		args[i] = strings.ReplaceAll(args[i], "_", " ")
 	}
-	return NewImporter(parameters).Import(args, []byte(text), time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC), messages)
+	return hourlyImporter().Import(args, []byte(text), time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC), messages)
 }
 
 // billable returns "intervals from start: import/export" for the samples that have no fault, in Wh.
@@ -83,7 +81,7 @@ var tableCases = []struct{ text, flags, answer, want string }{
 	{marked("Kind", "Load (kW)", "Load (kW)"), secondColumn, "--ignore-column 3", threeHours},
 	{titled("Limit (kW);6,9\nPrice in EUR/kWh\n12 W Main St;VA\nPlant of 5 kW\nstart;import"), "--energy-unit Wh", "",
 		threeHours},
-	{marked("Demand;Unit", "7;kW", "3;kW"), secondColumn, "", threeHours},
+	{marked("Demand;Unit", "7;kW", "3;kW"), secondColumn, "--ignore-column 3", threeHours},
 	{"end;import W\n2026-01-20T00:20Z;9\n2026-01-20T00:40Z;4\n2026-01-20T01:00Z;4", "--energy power", "",
 		"1 from 20 00h: 5.667/0"},
 
@@ -92,7 +90,7 @@ var tableCases = []struct{ text, flags, answer, want string }{
 	{marked("Metodo_obtencion", "R", "E"), secondColumn, "--skip-estimates", twoHours},
 	{marked("Tipo dato", "E", "S"), secondColumn, "--skip-estimates", twoHours},
 	{marked("Status", "W", "E"), secondColumn, "--skip-estimates", twoHours},
-	{marked("Art", "", "gesch\xe4tzt"), secondColumn, "--skip-estimates", twoHours},
+	{marked("Art", "", "geschätzt"), secondColumn, "--skip-estimates", twoHours},
 	{marked("Ersatzwert", "", "4"), secondColumn, "--skip-estimates", twoHours},
 	{marked("isEstimated", "FALSE", "TRUE"), secondColumn, "--skip-estimates", twoHours},
 	{marked("Measured", "yes", "no"), secondColumn, "--skip-estimates", twoHours},
@@ -121,7 +119,7 @@ var tableCases = []struct{ text, flags, answer, want string }{
 	{hourlyTable("start;Wh;Zählernummer", "9;007", "5;", "4;8"), secondColumn, "--meter-number 7", twoHours},
 	{marked("Nº do medidor", "A1", "B2"), secondColumn, "--ignore-column 3", threeHours},
 	{marked("Meter", "007", "7"), secondColumn, "", threeHours},
-	{marked("Meter", "10,5", "11,5"), secondColumn, "", threeHours},
+	{marked("Meter", "10,5", "11,5"), secondColumn, "--ignore-column 3", threeHours},
 	{marked("Flow", "Import", "Export"), secondColumn, "--ignore-column 3", threeHours},
 	{hourlyTable("start;Net Wh", "9", "-4", "5"), secondColumn, "--net", "3 from 20 00h: 14/4"},
 

@@ -163,7 +163,7 @@ func (d *approvalDraft) draft(ctx context.Context, a *base.App, desk *drafting.D
 	}
 	if slices.ContainsFunc(ownSettings, d.changed) {
 		first.OwnTrial = func(table string) (_ drafting.Trial, err error) {
-			d.fitting.Recording.Files, err = a.ListRecordings(first.Recordings, table)
+			d.fitting.Recording.Files, err = base.ListRecordings(first.Recordings, table)
 			return d.fitting.Trial(a), err
 		}
 	}

@@ -136,7 +136,7 @@ inconclusive or could not be judged.`,
 	base.IgnoredWith(c, "module", "network", "as", "timeout", "pin")
 	base.OnlyWith(c, "module", "import-column", "export-column", "energy-unit", "energy", "decimal-point",
 		"thousands", "net", "add-columns", "times", "midnight", "skip-estimates", "meter-number", "ignore-column",
-		"ignore-line", "empty-cells", "measured-mark", "skip-mark", "clock", "numbered-minutes")
+		"ignore-line", "empty-cells", "measured-mark", "skip-mark", "clock", "numbered-minutes", "length-column")
 	base.RareExcept(c, "reference", "permissible", "uncertainty", "module", "out")
 	return c
 }
@@ -176,7 +176,7 @@ func (m *meterCompare) check(a *base.App, given func(flag string) bool, args []s
 	}
 	recordings := &m.bench.Recording
 	if m.module != "" {
-		recordings.Files, err = a.ListRecordings(slices.Concat(args, recordings.Files), m.reference)
+		recordings.Files, err = base.ListRecordings(slices.Concat(args, recordings.Files), m.reference)
 		if err != nil {
 			return err
 		}

@@ -32,7 +32,7 @@ func (m *moduleTest) method() labtest.Method {
 func (m *moduleTest) prepare(a *base.App, given func(flag string) bool, module []byte,
 	recordings []string) (err error) {
 	r := &m.fitting.Recording
-	if r.Files, err = a.ListRecordings(slices.Concat(recordings, r.Files), m.reference); err != nil {
+	if r.Files, err = base.ListRecordings(slices.Concat(recordings, r.Files), m.reference); err != nil {
 		return err
 	}
 	switch {

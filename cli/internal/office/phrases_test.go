@@ -67,6 +67,8 @@ func TestCommonFaultsAreInPortuguese(t *testing.T) {
 		{"\n", "\n" + good, "já consta na linha 2"},
 		{";47;", ";47.0;", "convertido em número"},
 		{";47;", ";4,71E+12;", "perdeu dígitos"},
+		{"C/1", "2,02612E+17", "perdeu dígitos"},
+		{"C/1", "S\x8bo", "não está em UTF-8"},
 		{";47;", ";#REF!;", "erro da planilha"},
 		{"2000", "2.000", "é ambíguo"},
 		{"2000", "2 kg", "não serve"},

@@ -55,7 +55,7 @@ func (v *approvalVerify) checkResults(ctx context.Context, a *base.App, terms *a
 		if report.Report != nil && report.Report.Accuracy != nil {
 			reference = report.found[report.Report.Accuracy.Content]
 		}
-		if r.Files, err = a.ListRecordings(r.Files, reference); err != nil {
+		if r.Files, err = base.ListRecordings(r.Files, reference); err != nil {
 			return nil, err
 		}
 		return v.fitting.Check(ctx, a, module, &terms.Schema, terms.FuelLimit)

@@ -24,9 +24,10 @@ func (o Options) answers() (all []answer) {
 		}
 	}
 	add("--ignore-line", o.IgnoredLines)
-	add("--ignore-column", o.IgnoredColumns)
-	add("--measured-mark", o.MeasuredMarks)
-	add("--skip-mark", o.SkippedMarks)
+	add(ignoreFlag, o.IgnoredColumns)
+	add(measuredFlag, o.MeasuredMarks)
+	add(skipFlag, o.SkippedMarks)
+	add(lengthFlag, o.LengthColumns)
 	return all
 }
 
@@ -58,7 +59,7 @@ func (r *reader) lacksColumn(name string) bool {
 
 // lacksColumnOfMark is like lacksColumn for a value such as "Quality=G".
 func (r *reader) lacksColumnOfMark(value string) bool {
-	name, _, ok := strings.Cut(asUTF8(value), "=")
+	name, _, ok := strings.Cut(value, "=")
 	return ok && r.lacksColumn(name)
 }
 
@@ -99,4 +100,4 @@ func (r *reader) advise(flag, value string) string {
 
 func (r *reader) ignoreLine(line int) string { return r.advise("--ignore-line", strconv.Itoa(line)) }
 
-func (r *reader) ignoreColumn(c int) string { return r.advise("--ignore-column", strconv.Itoa(c+1)) }
+func (r *reader) ignoreColumn(c int) string { return r.advise(ignoreFlag, strconv.Itoa(c+1)) }

@@ -2,6 +2,7 @@ package intervalfile
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 )
@@ -17,12 +18,17 @@ type usedRow struct {
 	line   int32
 }
 
-// hasBareLengths reports whether the column announces lengths without their unit, or resembles such a column.
-func (col *column) hasBareLengths() bool {
-	if col.hasLengths {
-		return col.timeUnit == 0
+// hasBareLengths reports whether the column announces lengths without their unit.
+func (col *column) hasBareLengths() bool { return col.hasLengths && col.timeUnit == 0 }
+
+// withBareLengths explains an error that may be due to lengths without a unit.
+func (r *reader) withBareLengths(err error) error {
+	c := slices.IndexFunc(r.columns, func(col column) bool { return col.hasBareLengths() })
+	if c < 0 {
+		return err
 	}
-	return col.resemblesLengths
+	return fmt.Errorf("%w; if %s has the lengths of the rows, give their unit, as in %s", err, r.name(c),
+		r.advise(lengthFlag, fmt.Sprint(c+1, "=s")))
 }
 
 // usedRows returns the rows of all values in the order of their times, or nil if checkBareLengths needs none.
@@ -69,15 +75,10 @@ func (r *reader) checkBareLengths(used []usedRow) error {
 
 // bareLengthError reports that the cell of column c contradicts the times at row t.
 func (r *reader) bareLengthError(c int, t row) error {
-	finding := "has no unit"
-	remedy := "add the unit to the heading"
-	if !r.columns[c].hasLengths {
-		finding = "resembles the lengths of the rows"
-		remedy = "rename the column"
-	}
-	return ask(`%s %s, and %.40q in line %d may mean that the rows do not cover the meter's %d min: %s, as in `+
-		`"Duration (s)" or "Duration (min)", or give %s if the column is about something else`,
-		r.name(c), finding, t.cell(c), t.Line, r.Minutes, remedy, r.ignoreColumn(c))
+	return ask(`%s has no unit, and %.40q in line %d may mean that the rows do not cover the meter's %d min: add the `+
+		`unit to the heading, as in "Duration (s)", or give it, as in %s; if the column is about something else, `+
+		`give %s`, r.name(c), t.cell(c), t.Line, r.Minutes, r.advise(lengthFlag, fmt.Sprint(c+1, "=s")),
+		r.ignoreColumn(c))
 }
 
 // isOtherNumber reports whether a cell is a number that cannot be a length from a minute to an hour, such as 0.001.

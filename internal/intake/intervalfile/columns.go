@@ -48,20 +48,22 @@ func (r *reader) names(columns []int) string {
 
 // A column is what the reader knows about one column of the body.
 type column struct {
-	words    string   // the folded heading, without its unit
-	unit     string   // according to the heading
-	texts    []string // the first distinct cells that are not empty
-	role     string   // what the reader takes from it, or ""
-	ignored  bool     // by --ignore-column
-	silent   bool     // its cells say nothing about other columns
-	marks    markStyle
-	declared bool               // it has marks only according to --measured-mark or --skip-mark
-	meanings map[string]meaning // cached by meaningAt
+	words   string   // the folded heading, without its unit
+	unit    string   // according to the heading
+	texts   []string // the first distinct cells that are not empty
+	role    string   // what the reader takes from it, or ""
+	ignored bool     // by --ignore-column
+	// ignoredBefore is set if the meter remembers --ignore-column. That only answers what the column means, so that
+	// it cannot hide a contradiction in a later table.
+	ignoredBefore bool
+	silent        bool // its cells say nothing about other columns
+	marks         markStyle
+	declared      bool               // it has marks only according to --measured-mark or --skip-mark
+	meanings      map[string]meaning // cached by meaningAt
 
-	resemblesLengths bool          // only its cells suggest lengths
-	hasLengths       bool          // its heading announces lengths, so they may be plain numbers
-	timeUnit         time.Duration // of those numbers according to the heading, or 0
-	dismissed        bool          // its lengths are not those of the rows
+	hasLengths bool          // its heading announces lengths, so they may be plain numbers
+	timeUnit   time.Duration // of those numbers according to the heading, or 0
+	dismissed  bool          // its lengths are not those of the rows
 }
 
 // maxDistinct bounds the texts that are kept for a column.
@@ -108,12 +110,16 @@ func (r *reader) chooseColumns() error {
 	for c := range r.columns {
 		r.classify(c)
 	}
-	if err := r.findLengthColumns(); err != nil {
-		return err
+	for _, stage := range []func() error{r.findLengthColumns, r.declareLengths, r.declareMarks, r.recallAnswers} {
+		if err := stage(); err != nil {
+			return err
+		}
 	}
 	unclear := len(r.sources) == 0
 	for c := range r.columns {
-		unclear = unclear || r.mayHaveEnergy(c)
+		if r.mayHaveEnergy(c) && !r.columns[c].ignoredBefore {
+			unclear = true
+		}
 	}
 	if unclear && !r.chosen() {
 		return r.unclearColumns()
@@ -168,13 +174,14 @@ func (r *reader) surveyColumns() error {
 
 // applyColumnOptions applies --ignore-column, --import-column and --export-column.
 func (r *reader) applyColumnOptions() error {
-	for _, name := range r.ownAnswers("--ignore-column", r.IgnoredColumns, r.lacksColumn) {
+	for _, name := range r.ownAnswers(ignoreFlag, r.IgnoredColumns, r.lacksColumn) {
 		ignored, err := r.named(name)
 		if err != nil {
 			return ask("--ignore-column %q: %v", name, err)
 		}
 		for _, c := range ignored {
 			r.columns[c].ignored = true
+			r.noteAnswer(ignoreFlag, c, "")
 		}
 	}
 	for d, list := range r.Columns {
@@ -367,6 +374,6 @@ func (r *reader) matching(name string) (columns []int) {
 
 // wildcard returns a pattern that matches text in any case, with * standing for any characters.
 func wildcard(text string) *regexp.Regexp {
-	quoted := regexp.QuoteMeta(strings.TrimSpace(asUTF8(text)))
+	quoted := regexp.QuoteMeta(strings.TrimSpace(strings.ToValidUTF8(text, "\uFFFD")))
 	return regexp.MustCompile(`(?i)^` + strings.ReplaceAll(quoted, `\*`, `.*`) + `$`)
 }

@@ -10,10 +10,12 @@
 //   - An estimate is never returned as an interval, and no series joins the rows of two meters.
 //   - The conversion to counts is exact, apart from floating-point noise and 0.5 mWh for a power, or Read fails.
 //   - A table reports the direction that it lacks, and Join never takes a missing direction for zero.
+//   - An unknown mark and an unexplained column of numbers need an answer, from a flag or from the meter's memory.
 //   - Every column, title and row is used, or is reported in a remark.
 package intervalfile
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -56,6 +58,7 @@ type Options struct {
 	SkipEstimates     bool           // --skip-estimates
 	MeasuredMarks     []string       // --measured-mark
 	SkippedMarks      []string       // --skip-mark
+	LengthColumns     []string       // --length-column
 	MeterNumber       string         // --meter-number
 	IgnoredColumns    []string       // --ignore-column
 	IgnoredLines      []string       // --ignore-line
@@ -63,6 +66,11 @@ type Options struct {
 	DecimalPoint      bool           // --decimal-point
 	Thousands         bool           // --thousands
 	Zone              *time.Location // --zone
+
+	Remembered ColumnAnswers // from the meter's earlier tables
+	// Attested is set if the caller compares the result with the digest in a type test's report. Unknown marks and
+	// unexplained columns then need no answer.
+	Attested bool
 }
 
 // A Table holds the intervals of one file, or of the files that Join has joined.
@@ -77,6 +85,7 @@ type Table struct {
 	Estimates    int               // times that are left out as estimated
 	Explanations []Explanation
 	Remarks      []string
+	Answers      ColumnAnswers // from the flags, for the meter to remember
 
 	// What Join needs.
 	applied        [2][]string    // the values of Options.Columns that are meant for this file
@@ -125,7 +134,8 @@ type reader struct {
 
 	// The marks.
 	measuredMarks, skippedMarks []mark           // according to the options
-	acceptedMarks               map[markUse]bool // cached by checkMarks
+	checkedMarks                map[markUse]bool // cached by checkMarks
+	openQuestions               []string         // about marks and columns
 
 	// What the notes state.
 	declaredUnits, mentionedUnits []unitClaim
@@ -169,21 +179,23 @@ func (r *reader) remark(format string, args ...any) {
 
 // Read reads a table.
 func Read(file []byte, o Options) (*Table, error) {
-	table, err := readTable(file, o)
-	return table, filelimit.ShortenError(err)
-}
-
-func readTable(file []byte, o Options) (*Table, error) {
 	r := &reader{Options: o, earliest: math.MaxInt64, numberColumn: -1, status: -1, registers: [2]int{-1, -1}}
 	r.Name = o.File
-	r.acceptedMarks = make(map[markUse]bool)
+	r.checkedMarks = make(map[markUse]bool)
+	table, err := r.read(file)
+	if err := cmp.Or(r.openQuestionsErr(), err); err != nil { // a missing answer may have caused the other error
+		return nil, filelimit.ShortenError(err)
+	}
+	return table, nil
+}
+
+func (r *reader) read(file []byte) (*Table, error) {
 	if err := r.findBody(file); err != nil {
 		return nil, err
 	}
 	stages := []func() error{
-		r.chooseColumns, func() error { return r.checkDensity(len(file)) }, r.declareMarks, r.findUnnamedMeters,
-		r.readNotes, r.readTimes, r.selectMeter, r.checkReplacement, r.settleMarks, r.dismissPeriods,
-		r.findUnnamedLengths,
+		r.chooseColumns, func() error { return r.checkDensity(len(file)) }, r.findUnnamedMeters, r.readNotes,
+		r.readTimes, r.selectMeter, r.checkReplacement, r.settleMarks, r.dismissPeriods,
 	}
 	for _, stage := range stages {
 		if err := stage(); err != nil {
@@ -194,11 +206,12 @@ func readTable(file []byte, o Options) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.findUnexplainedNumbers()
 
 	// Estimates still show how long the rows are, and whether the series take turns.
 	times := timesOf(all)
 	if err := r.checkSteps(times); err != nil {
-		return nil, r.withUnplaced(r.withEmptyCells(all, err))
+		return nil, r.withLikelyCauses(all, err)
 	}
 	needed := r.neededValues(all, times)
 	r.dropEstimates(all)
@@ -217,10 +230,10 @@ func readTable(file []byte, o Options) (*Table, error) {
 	}
 	used := r.usedRows(all)
 	if err := r.lengthen(all, times, needed); err != nil {
-		return nil, r.withUnplaced(r.withEmptyCells(all, err))
+		return nil, r.withLikelyCauses(all, err)
 	}
 	if err := r.combine(all, needed); err != nil {
-		return nil, r.withUnplaced(r.withEmptyCells(all, err))
+		return nil, r.withLikelyCauses(all, err)
 	}
 	if err := r.checkBareLengths(used); err != nil {
 		return nil, err
@@ -230,6 +243,11 @@ func readTable(file []byte, o Options) (*Table, error) {
 	r.recordMeters()
 	r.account(all)
 	return &r.Table, nil
+}
+
+// withLikelyCauses explains an error about the times or the lengths of the rows.
+func (r *reader) withLikelyCauses(all []*series, err error) error {
+	return r.withUnplaced(r.withBareLengths(r.withEmptyCells(all, err)))
 }
 
 // withUnplaced explains an error that may be due to rows that were left out.

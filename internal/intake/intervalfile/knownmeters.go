@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lacre-metrology/lacre/platform/tabular"
+
 	"github.com/lacre-metrology/lacre/algorithms/interval"
 )
 
@@ -232,7 +234,7 @@ func (known MeterNumbers) quoted() string {
 	return quoted(numbers)
 }
 
-func (n meterNumber) isRounded() bool { return roundedNumber.MatchString(n.Number) }
+func (n meterNumber) isRounded() bool { return tabular.Rounded(n.Number) != "" }
 
 // isComparable reports whether n and other would normally be equal if they were of one meter.
 func (n meterNumber) isComparable(other meterNumber) bool {

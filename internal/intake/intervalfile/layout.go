@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/lacre-metrology/lacre/internal/text/walltime"
 	"github.com/lacre-metrology/lacre/platform/tabular"
@@ -99,7 +99,7 @@ func (r *reader) splitRows(file []byte) ([]tabular.Row, error) {
 	if json.Valid(text) {
 		return nil, errors.New("this is JSON, not a table: export the intervals as CSV")
 	}
-	all, err := tabular.Paragraphs(asUTF8(string(text)), maxRows)
+	all, err := tabular.Paragraphs(string(text), maxRows)
 	if err != nil {
 		return nil, err
 	}
@@ -143,21 +143,6 @@ func joinLines(t tabular.Row) error {
 		}
 	}
 	return nil
-}
-
-// asUTF8 reads the bytes of a text that are not UTF-8 as Latin-1, in which spreadsheets on Windows save accents.
-func asUTF8(text string) string {
-	if utf8.ValidString(text) {
-		return text
-	}
-	var b strings.Builder
-	for i, letter := range text {
-		if letter == utf8.RuneError {
-			letter = rune(text[i])
-		}
-		b.WriteRune(letter)
-	}
-	return b.String()
 }
 
 // readHead reads the rows above the body, and returns the header. A row of units may be above or below the header.
@@ -220,9 +205,29 @@ func (r *reader) noIntervals(rows []tabular.Row) error {
 		return errors.New("it has no interval with a number: export the period again, or give --empty-cells zero if " +
 			"an empty cell means no energy")
 	}
+	if err := explainDayNumbers(rows); err != nil {
+		return err
+	}
 	return errors.New(`it has no interval: want a header such as "start,import (kWh)" and rows such as ` +
 		`"2026-01-31 00:15,0.25"; totals for days or months have no time of day and ` +
 		`cannot be sent, so export one row for each interval of at most 60 minutes`)
+}
+
+// dayNumber matches the days since 1900 by which a spreadsheet stores the dates from 1982 to 2064.
+var dayNumber = regexp.MustCompile(`^[345]\d{4}(?:[.,]\d+)?$`)
+
+// explainDayNumbers returns an error if the first row with two numbers has no date, but a number that may be one.
+func explainDayNumbers(rows []tabular.Row) error {
+	i := slices.IndexFunc(rows, func(t tabular.Row) bool { return countNumbers(t) > 1 })
+	if i < 0 || hasStamp(rows[i], walltime.Stamp.HasDate) {
+		return nil
+	}
+	c := slices.IndexFunc(rows[i].Cells, dayNumber.MatchString)
+	if c < 0 {
+		return nil
+	}
+	return faultAt(rows[i].Line, c, "the row has no date, and %.40q looks like a spreadsheet's day number: format the "+
+		"column as a date with a time, such as 2026-01-31 00:15, and save the file again", rows[i].Cells[c])
 }
 
 // mayEndHead reports whether a row can be the header, or the row of units below it.

@@ -167,6 +167,49 @@ func (r *reader) findLengthColumns() error {
 	return nil
 }
 
+// lengthUnits are the units that --length-column takes.
+var lengthUnits = map[string]time.Duration{"s": time.Second, "min": time.Minute, "h": time.Hour}
+
+// declareLengths applies --length-column.
+func (r *reader) declareLengths() error {
+	for _, value := range r.ownAnswers(lengthFlag, r.LengthColumns, r.lacksColumnOfMark) {
+		name, unit, _ := strings.Cut(value, "=")
+		if lengthUnits[unit] == 0 {
+			return ask(`%s %q: want a column and the unit s, min or h, as in "Mins=min" or "4=s"`, lengthFlag, value)
+		}
+		columns, err := r.named(name)
+		if err != nil {
+			return ask("%s %q: %v", lengthFlag, value, err)
+		}
+		c := columns[0]
+		col := &r.columns[c]
+		if len(columns) > 1 || !col.mayQualifyRows() || r.Energy == readings {
+			return ask("%s %q: want one column that is not ignored and has neither the energy nor the time; "+
+				"readings have no lengths", lengthFlag, value)
+		}
+		if col.timeUnit != 0 && col.timeUnit != lengthUnits[unit] {
+			return ask("%s %q: %s states another unit: leave out the flag", lengthFlag, value, r.name(c))
+		}
+		col.declareLengths(lengthUnits[unit])
+		r.noteAnswer(lengthFlag, c, unit)
+	}
+	return nil
+}
+
+// declareLengths records that the column has the lengths of the rows.
+func (col *column) declareLengths(unit time.Duration) {
+	col.hasLengths = true
+	col.silent = false
+	col.timeUnit = unit
+	col.use(roleLength)
+}
+
+// isLength reports whether a cell would state a length in a column of lengths.
+func isLength(cell string) bool {
+	number, _, ok := splitLength(cell)
+	return ok && number > 0
+}
+
 // dismissPeriods finds the columns that state the period of the document, such as P1D, and not that of a row. Every
 // chosen row has a day or more there, although the times show that the rows are short.
 func (r *reader) dismissPeriods() error {

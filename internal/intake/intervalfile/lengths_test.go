@@ -32,6 +32,7 @@ func outcomeOf(text string, o Options) string {
 
 func TestColumnsOfLengths(t *testing.T) {
 	const needsUnit = "add the unit to the heading"
+	const unexplained = "has numbers of unknown meaning"
 	for _, c := range []struct{ headings, rows, want string }{
 		// The heading or the cell has a unit.
 		{"Duration (s)", "00=900|15=300|30=900", "[00=1 30=1]"},
@@ -58,7 +59,7 @@ func TestColumnsOfLengths(t *testing.T) {
 		{"Resolution", "00=half-hourly|30=half-hourly", "covers 30 min"},
 		{"Resolution", "00=Viertelstunde|15=Stunde", `"Viertelstunde" as the length of line 2`},
 		{"Resolution", "00=Viertelstunde|15=Viertelstunde", "[00=1 15=1]"},
-		{"Tariff", "00=hourly|15=hourly", "[00=1 15=1]"},
+		{"Tariff", "00=hourly|15=hourly", unexplained},
 
 		// Nothing states the unit.
 		{"Duration", "00=900|15=900", "[00=1 15=1]"},
@@ -74,43 +75,22 @@ func TestColumnsOfLengths(t *testing.T) {
 		{"IntervalLength", "00=30", needsUnit},
 		{"Resolution;Duration", "00=PT15M;15|15=PT15M;5", needsUnit},
 
-		// Only the cells suggest lengths.
-		{"Span", "00=900|15=437|30=900", `"437" in line 3`},
-		{"Span", "00=15|15=15|30=60", `"60" in line 4`},
-		{"Span", "00=300|05=300|10=60", "rename the column"},
-		{"Span", "00=900 s|15=5 Minuten", `"5 Minuten" in line 3`},
-		{"Span", "00=00:15:00|15=00:05:00", `"00:05:00" in line 3`},
-		{"Span", "00=900|15=899|30=", "[00=1 15=1 30=1]"},
-		{"Kind", "00=quarter-hourly|15=hourly", `"hourly" in line 3`},
-		{"Kind", "00=quarter-hourly|15=monthly", `"monthly" in line 3`},
-		{"Span", "00=00:15|15=00:05", `"00:05" in line 3`},
-		{"Span (h)", "00=0.25|15=0.1", `"0.1" in line 3`},
-		{"Span (in seconds)", "00=900|15=437|30=900", `"437" in line 3`},
-		{"Span (actual)", "00=900|15=437|30=900", `"437" in line 3`},
-		{"Frequency", "00=15|15=15|30=60", `"60" in line 4`},
-		{"Interval", "00=hourly", `"hourly" in line 2`},
-		{"Hours", "00=0,25|15=0,25|30=1", `"1" in line 4`},
-		{"Interval", "00=15|15=5", `"5" in line 3`},
-		{"Interval", "00=5|15=5", "rename the column"},
-		{"Interval", "00=hourly|15=hourly", "rename the column"},
-		{"Interval", "00=15|15=15", "[00=1 15=1]"},
+		// The heading does not say whether the cells are lengths.
+		{"Mins", "00=5|15=5", unexplained},
+		{"Span", "00=900|15=900", unexplained},
+		{"Span", "00=900 s|15=5 Minuten", unexplained},
+		{"Span", "00=00:15:00|15=00:05:00", unexplained},
+		{"Span (h)", "00=0.25|15=0.1", unexplained},
+		{"Kind", "00=quarter-hourly|15=monthly", unexplained},
+		{"Interval", "00=1|15=2", unexplained},
+		{"Outage duration (s)", "00=0|15=300", unexplained},
+		{"Code", "00=0|15=0", unexplained},
 
 		// The column is about something else.
-		{"Channel", "00=15|05=15|10=15", "[00=3]"},
-		{"Channel", "00=5|15=5", "[00=1 15=1]"},
-		{"Outdoors", "00=14|15=15|30=16", "[00=1 15=1 30=1]"},
 		{"Temperature", "00=15|15=15|30=16", "[00=1 15=1 30=1]"},
-		{"Current (A)", "00=15|15=15|30=16", "[00=1 15=1 30=1]"},
-		{"Tariff", "00=15|15=15|30=30", "[00=1 15=1 30=1]"},
-		{"Row", "00=15|15=16", "[00=1 15=1]"},
-		{"Interval", "00=14|15=15", "[00=1 15=1]"},
-		{"Interval", "15=00:15:00|30=00:30:00|45=00:45:00", "[15=1 30=1 45=1]"},
-		{"Rate", "00=0,25|15=0,25|30=0,30", "[00=1 15=1 30=1]"},
-		{"Interval", "00=14|15=15|30=16", "[00=1 15=1 30=1]"},
+		{"Reactive (kvarh)", "00=15|15=5", "[00=1 15=1]"},
 		{"Resolution", "00=0,001|15=0,001", "[00=1 15=1]"},
 		{"Resolution (Wh)", "00=1|15=10", "[00=1 15=1]"},
-		{"Outage duration (s)", "00=0|15=300", "[00=1 15=1]"},
-		{"Interval", "00=1|15=2", "[00=1 15=1]"},
 		{"Duration", "00=86400|15=86400", "[00=1 15=1]"},
 		{"Duration (s)", "00=86400|15=86400", "[00=1 15=1]"},
 		{"Period", "00=P1D|15=P1D", "[00=1 15=1]"},
@@ -135,14 +115,6 @@ func TestLengthsWithOtherFlags(t *testing.T) {
 	for minute := 5; minute <= 23*60+50; minute += 5 {
 		fmt.Fprintf(&evenRows, "2026-01-31 %02d:%02d,1\n", minute/60, minute%60)
 	}
-	var jittery strings.Builder
-	jittery.WriteString("start;import;Span\n")
-	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	for i := range 1000 {
-		fmt.Fprintf(&jittery, "%s;1;900.%03d\n", start.Format(time.RFC3339), i)
-		start = start.Add(15 * time.Minute)
-	}
-	fmt.Fprintf(&jittery, "%s;1;300\n", start.Format(time.RFC3339))
 	for name, c := range map[string]struct {
 		text    string
 		options Options
@@ -157,15 +129,20 @@ func TestLengthsWithOtherFlags(t *testing.T) {
 		"no flags":                           {withLengths("Duration", "00=900|15=900"), Options{}, "[00=1 15=1]"},
 		"an ignored column": {withLengths("Duration", "00=900|15=300"),
 			Options{IgnoredColumns: []string{"3"}}, "[00=1 15=1]"},
-		"an ignored column that resembles lengths": {withLengths("Span", "00=900|15=300"),
+		"an ignored column of unknown meaning": {withLengths("Span", "00=900|15=300"),
 			Options{IgnoredColumns: []string{"3"}}, "[00=1 15=1]"},
-		"tariffs beside hours": {"start;import;Band\n2026-01-31T00:00Z;1;1\n2026-01-31T01:00Z;2;2",
-			Options{Columns: columns("2"), Minutes: 60}, "[00=1 00=2]"},
-		"the mains frequency beside hours": {
-			"start;import;Frequency\n2026-01-31T00:00Z;1;60.00\n2026-01-31T01:00Z;2;59.9",
-			Options{Columns: columns("2"), Minutes: 60}, "[00=1 00=2]"},
-		"more distinct lengths than are surveyed": {jittery.String(), Options{Columns: columns("2")},
-			`"300" in line 1002`},
+		"a declared column": {withLengths("Mins", "00=15|15=5|30=15"),
+			Options{LengthColumns: []string{"Mins=min"}}, "[00=1 30=1]"},
+		"a declared unit": {withLengths("Duration", "00=900|15=300|30=900"),
+			Options{LengthColumns: []string{"3=s"}}, "[00=1 30=1]"},
+		"a declared unit that the heading contradicts": {withLengths("Duration (s)", "00=15"),
+			Options{LengthColumns: []string{"3=min"}}, "states another unit"},
+		"a declared column without a unit": {withLengths("Mins", "00=15"),
+			Options{LengthColumns: []string{"Mins"}}, "want a column and the unit"},
+		"the energy as lengths": {withLengths("Mins", "00=15"),
+			Options{LengthColumns: []string{"2=min"}}, "neither the energy nor the time"},
+		"day numbers": {"start,import\n46372,1\n46372.0104166667,1", Options{Zone: time.UTC},
+			`"46372" looks like a spreadsheet's day number`},
 		"readings": {withLengths("Duration (s)", "00=3600|15=7"),
 			Options{Columns: columns("2"), Energy: readings}, "[00=0]"},
 		"ends in descending order": {"end,import,Duration\n2026-01-31T01:30Z,1,300\n2026-01-31T01:15Z,1,900",

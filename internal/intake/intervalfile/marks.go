@@ -20,10 +20,10 @@ type markUse struct {
 
 // declareMarks applies --measured-mark and --skip-mark.
 func (r *reader) declareMarks() (err error) {
-	if r.measuredMarks, err = r.parseMarks("--measured-mark", r.MeasuredMarks); err != nil {
+	if r.measuredMarks, err = r.parseMarks(measuredFlag, r.MeasuredMarks); err != nil {
 		return err
 	}
-	if r.skippedMarks, err = r.parseMarks("--skip-mark", r.SkippedMarks); err != nil {
+	if r.skippedMarks, err = r.parseMarks(skipFlag, r.SkippedMarks); err != nil {
 		return err
 	}
 
@@ -42,7 +42,7 @@ func (r *reader) declareMarks() (err error) {
 // parseMarks returns the marks that the values of a flag name. Their columns become columns of marks.
 func (r *reader) parseMarks(flag string, values []string) (marks []mark, err error) {
 	for _, value := range r.ownAnswers(flag, values, r.lacksColumnOfMark) {
-		name, text, ok := strings.Cut(asUTF8(value), "=")
+		name, text, ok := strings.Cut(value, "=")
 		if !ok {
 			return nil, ask(`%s %q: want a column and a mark, as in "Quality=G" or "3=G"`, flag, value)
 		}
@@ -52,20 +52,26 @@ func (r *reader) parseMarks(flag string, values []string) (marks []mark, err err
 		}
 
 		for _, c := range columns {
-			col := &r.columns[c]
-			if col.ignored || col.silent && col.role != "" {
+			if !r.columns[c].mayQualifyRows() {
 				return nil, ask("%s %q: %s is ignored, or has the energy or the time: give the column of the marks",
 					flag, value, r.name(c))
 			}
-			if col.marks == noMarks {
-				col.marks = qualityMarks
-				col.declared = true
-			}
-			col.use(roleMarks)
-			marks = append(marks, mark{c, strings.TrimSpace(text)})
+			marks = append(marks, r.declareMark(c, strings.TrimSpace(text)))
+			r.noteAnswer(flag, c, strings.TrimSpace(text))
 		}
 	}
 	return marks, nil
+}
+
+// declareMark makes column c a column of marks, and returns the mark with the given text.
+func (r *reader) declareMark(c int, text string) mark {
+	col := &r.columns[c]
+	if col.marks == noMarks {
+		col.marks = qualityMarks
+		col.declared = true
+	}
+	col.use(roleMarks)
+	return mark{c, text}
 }
 
 // isSkipped reports whether a row has a mark that --skip-mark names.
@@ -85,48 +91,30 @@ func (r *reader) hasDeclaredMark(c int) bool {
 	})
 }
 
-// checkMarks fails if a value that would be signed has a mark whose meaning is unknown. Beside an empty cell, any such
-// mark may say that the value is missing, even "N/A" or one that every row has.
-func (r *reader) checkMarks(t row, besideEmpty bool) error {
+// checkMarks asks if a value that would be signed has a mark whose meaning is unknown. Beside an empty cell, even "N/A"
+// may say that the value is missing.
+func (r *reader) checkMarks(t row, besideEmpty bool) {
 	for c, cell := range t.Cells {
 		use := markUse{mark{c, cell}, besideEmpty}
-		if c >= len(r.columns) || r.columns[c].role != roleMarks || r.acceptedMarks[use] {
+		if c >= len(r.columns) || r.columns[c].role != roleMarks || r.checkedMarks[use] {
 			continue
 		}
 		saysNoValue := besideEmpty && cell != "" && isEmpty(cell)
-		switch {
-		case r.isDeclaredMeasured(t, c):
-		case !saysNoValue && r.columns[c].knowsMark(cell):
-		case !besideEmpty && r.isUniformAndHarmless(c):
-			r.remark("every row has %.40q in %s, which is taken as measured", cell, r.name(c))
-		default:
-			return ask("line %d has the unknown mark %.40q in %s: %s", t.Line, cell, r.name(c),
+		isKnown := !saysNoValue && r.columns[c].knowsMark(cell)
+		if !isKnown && !r.isDeclaredMeasured(t, c) {
+			r.leaveOpen(c, "line %d has the unknown mark %.40q in %s: %s", t.Line, cell, r.name(c),
 				r.markRemedy(c, cell))
 		}
-		r.acceptedMarks[use] = true
+		if len(r.checkedMarks) < maxMeanings {
+			r.checkedMarks[use] = true
+		}
 	}
-	return nil
 }
 
 func (r *reader) markRemedy(c int, cell string) string {
 	value := fmt.Sprintf("%d=%s", c+1, cell)
 	return fmt.Sprintf("give %s if such rows are measured, or %s to leave gaps if they are not; if the column means "+
-		"something else, give %s", r.advise("--measured-mark", value), r.advise("--skip-mark", value),
-		r.ignoreColumn(c))
-}
-
-// isUniformAndHarmless reports whether all rows with a value have the same mark in column c, and nothing in the table
-// casts doubt on that mark. A code with a digit other than 0 is never harmless.
-func (r *reader) isUniformAndHarmless(c int) bool {
-	texts := r.columns[c].texts
-	if len(texts) != 1 || slices.ContainsFunc(r.notes, (*note).mentionsEstimates) {
-		return false
-	}
-	text := fold(texts[0])
-	if text == "" || saysDoubtful.MatchString(text) || !isZero(text) {
-		return false
-	}
-	return !slices.ContainsFunc(r.body, func(t row) bool { return r.hasValue(t) && t.cell(c) != texts[0] })
+		"something else, give %s", r.advise(measuredFlag, value), r.advise(skipFlag, value), r.ignoreColumn(c))
 }
 
 // knowsMark reports whether a cell is empty, stands for a measurement or an estimate, or describes something else.

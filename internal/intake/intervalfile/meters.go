@@ -2,12 +2,14 @@ package intervalfile
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
+	"github.com/lacre-metrology/lacre/platform/tabular"
 )
 
 var (
@@ -17,8 +19,6 @@ var (
 	// Spreadsheets and their users add these to a number, as in '007, ="007" and 7.0.
 	spreadsheetMarks = regexp.MustCompile(`['="\s\p{Zs}]|[.,]0$`)
 	groupedNumber    = regexp.MustCompile(`^\d{1,3}(?:[.,]\d{3})+$`)
-	// A spreadsheet saves a long number as 5.41449E+17, which many meters have in common.
-	roundedNumber = regexp.MustCompile(`^\d(?:[.,]\d+)?[Ee]\+\d+$`)
 )
 
 // hasMeterNumbers reports whether a column identifies the meter. A heading such as "Meter" may also be above readings,
@@ -177,6 +177,10 @@ func (r *reader) recordMeters() {
 		for _, f := range notes.meterFields(i) {
 			inNotes = append(inNotes, r.newNumber(f, kindOfNumber(f.label, f.value)))
 			n.use = cmp.Or(n.use, roleMeter)
+			if reason := tabular.Rounded(f.value); reason != "" && slices.Contains(r.notes, n) {
+				r.openQuestions = append(r.openQuestions, fmt.Sprintf("line %d: the meter number %s; to send the "+
+					"table nevertheless, give %s", n.Line, reason, r.ignoreLine(n.Line)))
+			}
 		}
 	}
 
@@ -230,6 +234,10 @@ func (r *reader) recordColumn(c int) {
 				continue
 			}
 			seen[text] = true
+			if reason := tabular.Rounded(text); reason != "" && !col.ignored {
+				r.leaveOpen(c, "in %s, the meter number %s; to send the table nevertheless, give %s", r.name(c), reason,
+					r.ignoreColumn(c))
+			}
 			number := r.newNumber(field{col.words, text}, kind)
 			if kind == pointKind && !r.Net {
 				number.Import = s.direction == interval.Import

@@ -200,9 +200,7 @@ func (r *reader) valueOf(s *series, t row) (v value, err error) {
 	if err != nil || v.estimate || v.weight == 0 {
 		return v, err
 	}
-	if err := r.checkMarks(t, r.isZeroCell(t, s.column)); err != nil {
-		return v, err
-	}
+	r.checkMarks(t, r.isZeroCell(t, s.column))
 	if v.length, err = r.lengthOf(t, s.column); err != nil {
 		return v, err
 	}

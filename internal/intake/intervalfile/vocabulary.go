@@ -38,9 +38,6 @@ var (
 	// fillers are the words that may accompany saysEstimate in the heading of a column of marks.
 	fillers = anyWord(`is|in|or|y|n|yes|no|flag|values?|read|reading|data|usage|consumption|energy|import|export`,
 		`actual|real|reel|valor|valore|valeur|wert|waarde|consumo|leitura|lectura|dato|indicator`)
-	// saysDoubtful matches unknown marks that need an answer even if every row has them.
-	saysDoubtful = anyWord(`manu[ae]l\w*|handmatig|unknown|unvalid\w+|pending`,
-		`x|n|not?|non|nao|nein|nicht|nee|niet|false`)
 	saysYes      = wholeText(`1(?: 0+)?|[xytsj]|yes|true|sim?|verdade[ir]+o|vero|oui|vrai|ja|wahr|waar|kylla`)
 	saysNo       = wholeText(`0(?: 0+)?|n|f|no|false|nao|falso|non|faux|nein|falsch|nee|onwaar|nej|nei|ei`)
 	negation     = regexp.MustCompile(`^(?:not?|non|nao|sem|sin|nicht|keine?|niet|geen|ikke|inte|ej|ei) `)
@@ -86,11 +83,6 @@ const (
 )
 
 var (
-	intervalHeading = wholeText(`(?:time )?interval+[eo]?`)
-	// The numbers under these headings can equal a length by chance.
-	tariffHeading    = anyWord(`tarie?f\w*`)
-	frequencyHeading = anyWord(`fre[qk]u\w+|hz`)
-
 	// lengthHeading matches headings such as "Interval length (min)". One of the groups has the remaining words,
 	// which may be a unit. "Interval" alone, or with hours, may number the rows.
 	lengthHeading = wholeText(`(?:(?:`+rowWords+`) ?)?(?:`+lengthWords+`)`+

@@ -7,9 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
-	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -169,12 +167,6 @@ func (t *Table) readText(file []byte) error {
 	text, err := userfile.Text(file)
 	if err != nil {
 		return err
-	}
-	if !utf8.Valid(text) {
-		if text, err = charmap.Windows1252.NewDecoder().Bytes(text); err != nil {
-			return err
-		}
-		t.remarks = append(t.remarks, "The reference table is not in UTF-8 and was read as Windows-1252.")
 	}
 	rows, err := tabular.Paragraphs(string(text), MaxRows)
 	if err != nil {

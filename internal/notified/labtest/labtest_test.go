@@ -265,6 +265,24 @@ func TestEditsAreRefuted(t *testing.T) {
 	}
 }
 
+func TestOnlyARerunReadsAnOldCodePage(t *testing.T) {
+	test := newTest(t, nil, goodRows)
+	table := []byte("Calibra\xe7\xe3o\nfile,reference (L)\n" + goodRows)
+	check(t, os.WriteFile(test.Reference.Path, bytes.ToValidUTF8(table, nil), 0o600))
+	result, _ := run(t, test)
+
+	check(t, os.WriteFile(test.Reference.Path, table, 0o600))
+	if _, err := test.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "not in UTF-8") {
+		t.Errorf("a new test: got %v, want a refusal of the encoding", err)
+	}
+	result.Accuracy.Content = contentOf(table) // as release 0.7.0 reported this table
+	file, err := result.JSON()
+	check(t, err)
+	if verdict, detail := verify(t, test, file); verdict != receipt.Verified {
+		t.Errorf("a rerun: got %v: %s", verdict, detail)
+	}
+}
+
 func TestFilesAreFoundByDigest(t *testing.T) {
 	test := newTest(t, nil, goodRows)
 	_, file := run(t, test)

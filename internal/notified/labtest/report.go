@@ -65,6 +65,9 @@ type Reading struct {
 	Separator    string    `json:"separator,omitempty"`
 	TimeColumn   string    `json:"time_column,omitempty"`
 	DecimalComma bool      `json:"decimal_comma,omitempty"`
+
+	// Rerun is set while a report's files are read again. A Reader must then pass them through AsTested.
+	Rerun bool `json:"-"`
 }
 
 // Method holds the flags that interpret the reference table; see comparison.Options.

@@ -3,10 +3,14 @@ package labtest
 import (
 	"context"
 	"fmt"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
 
 	"github.com/lacre-metrology/lacre/algorithms/abi"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/operate/fit"
+	"github.com/lacre-metrology/lacre/platform/userfile"
 )
 
 // ExceedsFuel reports whether a rerun would give the module more fuel than both its approval and an ordinary test do.
@@ -29,7 +33,7 @@ func (r *Report) rerun(ctx context.Context, t *Test, found Found) (receipt.Verdi
 		}
 		return File{Name: name, Path: found[content]}
 	}
-	t.Setup = r.Setup
+	t.Setup = r.setupOfRerun()
 	t.rules = r.Format
 	for _, recording := range r.Recordings {
 		t.Recordings = append(t.Recordings, locate(recording.Name, recording.Content))
@@ -47,6 +51,21 @@ func (r *Report) rerun(ctx context.Context, t *Test, found Found) (receipt.Verdi
 		return receipt.Undecidable, fmt.Sprintf("cannot be checked: %v", err)
 	}
 	return r.compare(*again.Report)
+}
+
+func (r *Report) setupOfRerun() Setup {
+	setup := r.Setup
+	setup.Reading.Rerun = true
+	return setup
+}
+
+// AsTested returns a file of a report in a form that can be read. Releases up to 0.7.0 tested text that is not UTF-8
+// as Windows-1252, and their reports must stay verifiable. A new test refuses such text.
+func AsTested(file []byte) ([]byte, error) {
+	if text, err := userfile.Text(file); err == nil && !utf8.Valid(text) {
+		return charmap.Windows1252.NewDecoder().Bytes(text)
+	}
+	return file, nil
 }
 
 // compare compares the report with that of a rerun.
@@ -87,7 +106,7 @@ func (r *Report) Example(found Found, read Reader) (fit.Vector, bool) {
 		if path == "" || recording.Outcome != measured {
 			continue
 		}
-		if samples, err := read(path, &r.Setup, recording.RateMillihertz); err == nil {
+		if samples, err := read(path, new(r.setupOfRerun()), recording.RateMillihertz); err == nil {
 			return fit.Vector{Name: path, Input: abi.Input{SampleRateMillihertz: recording.RateMillihertz,
 				Parameters: r.Parameters, Samples: samples}}, true
 		}

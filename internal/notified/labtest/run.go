@@ -102,6 +102,12 @@ func (b *bench) compare(ctx context.Context, r *Result) error {
 	if err != nil {
 		return err
 	}
+	content := contentOf(file)
+	if b.Reading.Rerun {
+		if file, err = AsTested(file); err != nil {
+			return err
+		}
+	}
 	m := b.Method
 	table, err := comparison.ReadTable(b.Reference.Name, file, m.Sheet)
 	if err != nil {
@@ -120,7 +126,7 @@ func (b *bench) compare(ctx context.Context, r *Result) error {
 	}
 	r.Comparison = c
 	r.Refusals = c.Refusals
-	r.Accuracy = &Accuracy{Table: b.Reference.Name, Content: contentOf(file), Method: m, Value: c.Value, Unit: c.Unit,
+	r.Accuracy = &Accuracy{Table: b.Reference.Name, Content: content, Method: m, Value: c.Value, Unit: c.Unit,
 		Points: c.Points, NotJudged: []Omission{}}
 	for _, o := range c.Omissions[:c.Counts.NotJudged] {
 		r.Accuracy.NotJudged = append(r.Accuracy.NotJudged, Omission{Line: o.Line, Key: o.Key, Kind: o.Kind})
