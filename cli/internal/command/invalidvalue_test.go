@@ -72,6 +72,9 @@ func TestAModuleWhoseResultsCannotBeUsedGetsNoApproval(t *testing.T) {
 			{"approval", "draft", "--module", at("m.wasm"), "--test-report", report, "--fuel-limit", "1000000",
 				"--network-id", strings.Repeat("ab", 32), "--manufacturer-key", at("maker.pem")},
 		} {
+			if command[0] == "approval" {
+				command = append(command, "--untested-accuracy")
+			}
 			code, says := run(t, append(command, given...)...)
 			if (code == base.ExitOK) != (c.says == "") || !strings.Contains(says, c.says) {
 				t.Errorf("%+v, %v: exit code %d:\n%s", c, command[:2], code, says)

@@ -102,13 +102,14 @@ func newOutage(t *testing.T, address string) *outage {
 	o.write("meters.csv", []byte("meter;site\ncar;km 12\n"), nil)
 	o.write("index.json", []byte(`{"format":"lacre/daily-index/v1","spans":[{"first":"2026-03-01","last":"2026-03-01"}]}`), nil)
 	must(t, "approval", "draft", "--network-id", n.NetworkID, "--manufacturer-key", n.KeyPath(devnet.Manufacturer),
-		"--test-report", o.at("report"), "--out", o.at("approval.json"))
+		"--test-report", o.at("report"), "--unchecked-report", "--out", o.at("approval.json"))
 	e, err := statement.ReadDraft(o.at("approval.json"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	must(t, "statement", "sign", o.at("approval.json"), "--network", n.Dir, "--digest", e.Digest().String(),
-		"--key", n.KeyPath(devnet.Manufacturer), "--key", n.KeyPath(devnet.NotifiedBody), "--out", o.at("approval.dsse"))
+		"--key", n.KeyPath(devnet.Manufacturer), "--key", n.KeyPath(devnet.NotifiedBody), "--out", o.at("approval.dsse"),
+		"--unchecked-report")
 	id, err := digest.Parse(n.NetworkID)
 	// one process at a time has an outbox
 	for _, name := range []string{"car", "prepares", "sends", "simulates", "lives", "tests"} {
@@ -205,7 +206,7 @@ var asking = map[string]struct {
 	"ledger backup":        {"--ledger ADDRESS --out NET/backup", base.ExitFailed},
 	"meter batch":          {"register NET/meters.csv --out NET/batch", base.ExitFailed},
 	"meter bill":           {"car", base.ExitFailed},
-	"meter compare":        {"car --reference NET/reference.csv", base.ExitFailed},
+	"meter compare":        {"car --reference NET/reference.csv --permissible 3%", base.ExitFailed},
 	"meter correct":        {"car --statement 1 --reason x", base.ExitFailed},
 	"meter doubt":          {"car --from 2026-03-01 --reason x", base.ExitFailed},
 	"meter heartbeat":      {"lives", base.ExitFailed},

@@ -2,6 +2,7 @@ package drafting
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/approval"
@@ -131,12 +132,14 @@ func (c *ReportCheck) checkFuel(found labtest.Finding, terms *approval.Approval)
 // judgeReport asks whether an approval is intended despite the objections. It refuses the first approval of a module
 // that has not passed. A renewal gets a question instead, because it may shorten the validity of such a module.
 func (d *Desk) judgeReport(c ReportCheck, terms *approval.Approval) error {
-	var questions []statement.Question
-	for _, objection := range c.Objections {
+	for _, objection := range slices.Backward(c.Objections) { // the cause of a failure follows the verdict
 		if objection.Answer == FailedTest && terms.Sequence == 1 {
 			return remedy.With(mismatch("%s", objection.Text), "a module is approved only after it has passed its "+
 				"type test: correct the cause, and repeat the test")
 		}
+	}
+	var questions []statement.Question
+	for _, objection := range c.Objections {
 		objection.About = fmt.Sprintf("type test of %s %s", terms.ModuleName, terms.ModuleVersion)
 		questions = append(questions, objection)
 	}
