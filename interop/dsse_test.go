@@ -48,7 +48,7 @@ func newApproval(t *testing.T) *approval {
 	a := &approval{dir: dir, draft: in("draft.json"),
 		keys: []string{filepath.Join(network, "keys", "notified-body.pem"), in("maker.pem")}}
 	run(t, "approval", "draft", "--network-id", book.NetworkID, "--manufacturer-key", in("maker.pem"),
-		"--test-report", filepath.Join(network, "type-test.json"), "--out", a.draft)
+		"--network", network, "--test-report", filepath.Join(network, "type-test.json"), "--out", a.draft)
 	a.digest = strings.TrimSpace(run(t, "statement", "show", a.draft, "--digest"))
 	return a
 }

@@ -26,7 +26,7 @@ func TestInstrumentsAreWhole(t *testing.T) {
 			if found, module := instrument.ByModule(sha256.Sum256(m.Bytes())); found != i || module != m || m.FuelLimit == 0 {
 				t.Errorf("%s %s: not found by its bytes, or without fuel", i.Name, m.Version)
 			}
-			for _, name := range m.PerMeter {
+			for _, name := range slices.Concat(m.PerMeter, m.Presets) {
 				if !slices.ContainsFunc(m.Parameters, func(f schema.Field) bool { return f.Name == name }) {
 					t.Errorf("%s %s has no parameter %s", i.Name, m.Version, name)
 				}
@@ -133,6 +133,43 @@ func TestRangesAreThoseOfTheModules(t *testing.T) {
 					parameters[at] = value
 					check(int64(i.SampleRateMillihertz), parameters)
 				}
+			}
+		}
+	}
+}
+
+// A real meter gets the presets without stating them, so a wrong one may refuse a recording, but must not move its
+// value by more than a thousandth.
+func TestPresetsDoNotMoveTheValue(t *testing.T) {
+	for _, i := range instrument.All() {
+		m := i.Current()
+		r, err := i.Simulator.Record(instrument.Conditions{Parameters: m.Typical, Channels: i.Channels,
+			SampleRateMillihertz: i.SampleRateMillihertz, Varied: i.Simulator.Usual[1]}, instrument.NewRand(1, 0))
+		if err != nil {
+			t.Fatalf("%s: %v", i.Name, err)
+		}
+		measure := func(parameters []int64) abi.Output {
+			input, err := abi.EncodeInput(abi.Input{SampleRateMillihertz: i.SampleRateMillihertz,
+				Parameters: parameters, Samples: r.Samples})
+			if err != nil {
+				t.Fatalf("%s: %v", i.Name, err)
+			}
+			result, err := abi.DecodeOutput(m.Twin(input))
+			if err != nil {
+				t.Fatalf("%s: %v", i.Name, err)
+			}
+			return result
+		}
+
+		want := measure(m.Typical).Values[0]
+		for at, f := range m.Parameters {
+			if !slices.Contains(m.Presets, f.Name) {
+				continue
+			}
+			changed := slices.Clone(m.Typical)
+			changed[at] += changed[at]/10 + 1
+			if got := measure(changed); got.Code == 0 && max(got.Values[0]-want, want-got.Values[0]) > want/1000 {
+				t.Errorf("%s: a tenth more of %s moves the value from %d to %d", i.Name, f.Name, want, got.Values[0])
 			}
 		}
 	}

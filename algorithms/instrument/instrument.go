@@ -65,8 +65,8 @@ type Instrument struct {
 }
 
 // An Assumption is a property of a meter that is taken to be zero unless a parameter states it. A module without that
-// parameter always makes the assumption. Drafting questions it for a new meter, and never makes it for a meter that
-// moves to a module with the parameter.
+// parameter always makes the assumption. Drafting makes it only for a new meter on a development network, and
+// never for a meter that moves to a module with the parameter.
 type Assumption struct {
 	Parameter, Unit string
 	Condition       string // when zero is right, such as "the detector reads all loops at the same instant"
@@ -96,10 +96,13 @@ type Module struct {
 	// It may be nil.
 	ExplainResult func(input []byte, result abi.Output) *Explanation
 
-	// Typical holds the parameters of a simulated meter, in the order of the schema. They are also the defaults of a
-	// registration, except for the parameters named in PerMeter, which must be determined for each meter.
+	// Typical holds the parameters of a simulated meter, in the order of the schema. On a development network they are
+	// the defaults of a registration, except for the parameters named in PerMeter, which no other meter can provide.
 	Typical  []int64
 	PerMeter []string
+	// Presets names the parameters that neither scale nor shift the measured value, such as thresholds. Only their
+	// typical values are defaults for a real meter.
+	Presets []string
 
 	// Ranges returns the values that the module accepts for each parameter, which may depend on the others. Rates are
 	// the sample rates that it accepts, in mHz. The module refuses every recording if a parameter or the rate is

@@ -115,7 +115,7 @@ drafted() { # drafted COMMAND...: the digest that it prints is what the drafter 
 
 say "5. an algorithm is approved and installed"
 "$lacre" module test --out report.json
-drafted approval draft --network authority --notified-body inspection --manufacturer-key maker.pem --test-report report.json --require 2 --of institute --of operator --of university --out approval.json
+drafted approval draft --network authority --manufacturer Maker --manufacturer-key maker.pem --test-report report.json --out approval.json
 "$lacre" statement sign approval.json --key inspection.pem --digest "$digest" --out half.dsse
 "$lacre" statement sign half.dsse --key maker.pem --digest "$digest" --out approval.dsse
 "$lacre" statement submit approval.dsse --network authority
@@ -123,9 +123,9 @@ drafted approval draft --network authority --notified-body inspection --manufact
 
 say "6. meters are registered, and measure"
 "$lacre" meter keygen north --network operator
-"$lacre" meter register north --network operator --parameter channel_delay=0 --key inspection.pem
+"$lacre" meter register north --network operator --table none --rate 1000 --channels 2 --spacing 2000 --parameter channel_delay=0 --key inspection.pem
 "$lacre" meter keygen south --network operator --kind p256
-drafted meter register south --network operator --parameter channel_delay=0 --rate 2000 --draft south.json
+drafted meter register south --network operator --table none --rate 2000 --channels 2 --spacing 2000 --parameter channel_delay=0 --draft south.json
 "$lacre" statement sign south.json --key inspection.pem --digest "$digest" --out south.dsse
 "$lacre" statement submit south.dsse --network authority
 measure north 5

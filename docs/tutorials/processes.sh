@@ -92,14 +92,18 @@ found() { # found LACRE FLAGS...: the four found a network, in the current direc
     quietly "$1" init "$o" --network network --network-id "$id" "${admin[@]}"
   done
 }
-equip() { # equip LACRE: the network runs; the algorithm is approved and installed, the meter north registered
+simulated=(--rate 1000 --channels 2 --spacing 2000 --parameter channel_delay=0) # the facts about a simulated speed meter
+
+# equip LACRE [FLAG...] approves and installs the algorithm on a running network, and registers the meter north with
+# the flags.
+equip() {
   quietly "$1" module test --out report.json
-  quietly "$1" approval draft --network authority --notified-body inspection --manufacturer-key maker.pem --test-report report.json \
+  quietly "$1" approval draft --network authority --notified-body inspection --manufacturer Maker --manufacturer-key maker.pem --test-report report.json \
     --require 2 --of institute --of operator --of university --out approval.json
   quietly "$1" statement sign approval.json --key inspection.pem --digest "$("$1" statement show approval.json --digest)" --out half.dsse
   quietly "$1" statement sign half.dsse --key maker.pem --digest "$("$1" statement show half.dsse --digest)" --out approval.dsse
   quietly "$1" statement submit approval.dsse --network authority
   quietly "$1" module install speed --network operator
   quietly "$1" meter keygen north --network operator
-  quietly "$1" meter register north --network operator --key inspection.pem
+  quietly "$1" meter register north --network operator --key inspection.pem "${simulated[@]}" "${@:2}"
 }

@@ -44,7 +44,7 @@ grep -q '^kind *ed25519$' body.txt && grep -q '^kind *p256$' maker.txt || fail "
 
 echo "a test report" >report.txt
 network=$(printf '%064d' 1)
-"$lacre" approval draft --network-id "$network" --manufacturer-public "$(awk '/^public key/ {print $3}' maker.txt)" --test-report report.txt --unchecked-report --out draft.json 2>log || fail "draft"
+"$lacre" approval draft --network-id "$network" --notified-body notified-body --policy "2 of a, b, c" --manufacturer Maker --manufacturer-public "$(awk '/^public key/ {print $3}' maker.txt)" --test-report report.txt --unchecked-report --out draft.json 2>log || fail "draft"
 digest=$("$lacre" statement show draft.json --digest)
 
 # Both kinds produce valid signatures: the library does not build an envelope from a signature that does not verify.

@@ -48,7 +48,7 @@ func (s stage) measureTank() string {
 		}
 	}
 	approval := s.signed([]string{"example-manufacturer"}, "approval", "draft", "--module", s.file("tank.wasm"),
-		"--schema", s.file("tank.json"), "--fuel-limit", "100000", "--test-report", s.file("short.csv"),
+		"--schema", s.file("tank.json"), "--public", "--fuel-limit", "100000", "--test-report", s.file("short.csv"),
 		"--recording", s.file("short.csv"), "--rate", "1000", "--scale", "1", "--unchecked-report")
 	s.lacre("statement", "submit", approval)
 	s.lacre("module", "install", s.file("tank.wasm"))
@@ -213,7 +213,7 @@ func (s stage) measureWith(a algorithm, meter string) {
 		s.Fatalf("the type test did not pass:\n%s", output)
 	}
 
-	draft := []string{"approval", "draft", "--module", at("entry.wasm"), "--test-report", at("report.json")}
+	draft := []string{"approval", "draft", "--module", at("entry.wasm"), "--public", "--test-report", at("report.json")}
 	s.state([]string{"example-manufacturer"}, append(draft, trial...)...)
 	s.lacre("module", "install", at("entry.wasm"))
 	s.register(meter, append(a.parameters, "--module", a.module, "--rate", a.rate, "--channels", a.channels)...)

@@ -123,7 +123,7 @@ func (u *tour) measure() {
 		u.must(err)
 		u.write(name+".json", content)
 		u.write(name+".wasm", stranger.Module(d))
-		u.record(name, fmt.Sprintf("approval draft --module %s.wasm --schema %[1]s.json --fuel-limit 100000 "+
+		u.record(name, fmt.Sprintf("approval draft --module %s.wasm --public --schema %[1]s.json --fuel-limit 100000 "+
 			"--test-report good.csv --unchecked-report", name),
 			bodyKey+" --key .lacre/dev/keys/example-manufacturer.pem --unchecked-report")
 		u.run("module install " + name + ".wasm")

@@ -16,7 +16,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/lacre-metrology/lacre/algorithms/ocmf"
+	"github.com/lacre-metrology/lacre/algorithms/instrument"
 	"github.com/lacre-metrology/lacre/core/approval"
 	"github.com/lacre-metrology/lacre/core/claim"
 	"github.com/lacre-metrology/lacre/core/digest"
@@ -67,12 +67,13 @@ type Drafting struct {
 	// Begin, if not nil, returns when a meter's parameters begin if its line has no time. The default is Now.
 	Begin func(id string, meter *statev1.Meter) (unixNano int64)
 	// Defaults, if not nil, fills in the fields that a new meter's line leaves out. given reports whether the line has
-	// a value for a column. A meter that has no sample rate afterwards is a fault.
+	// a value for a column.
 	Defaults func(m *statement.Meter, schema *approval.Schema, given func(column string) bool)
+	// Simulated is set on a development network, where a new meter's line needs fewer facts; see [statement.FactsOf].
+	Simulated bool
 
 	// State of the last call of Draft.
 	stations *stations
-	assumed  map[string][]string // the meters concerned, by the text of a question
 }
 
 // The changes that are not in statement.MeterActions.
@@ -138,7 +139,6 @@ func (d *Drafting) Draft(t *Table) ([]proto.Message, error) {
 		return nil, err
 	}
 	messages := make([]proto.Message, 0, len(lines))
-	d.assumed = make(map[string][]string)
 	var unedited []proto.Message
 	seen, keys := make(map[string]int), make(map[string]int)
 	for _, l := range lines {
@@ -165,9 +165,6 @@ func (d *Drafting) Draft(t *Table) ([]proto.Message, error) {
 		m, err := d.message(l, id)
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", l.row, err)
-		}
-		for _, q := range l.assumed {
-			d.assumed[q.Text] = append(d.assumed[q.Text], id)
 		}
 		if l.unedited {
 			unedited = append(unedited, m)
@@ -329,23 +326,25 @@ var rate = approval.Field{Name: "rate", Unit: "Hz", Scale: -3}
 func (d *Drafting) registration(l *line, id string, place statement.Place) (proto.Message, error) {
 	faults := len(*l.faults)
 	m := statement.Meter{ID: id, Model: l.freeText("model"), TypeApproval: l.freeText("type-approval"),
-		Seal: l.seal(), NationalTable: l.text("table"), Site: &recordv1.Site{}, Verification: d.verification(l)}
+		Seal: l.seal(), NationalTable: statement.TableID(l.text("table")), Site: &recordv1.Site{},
+		Verification: d.verification(l)}
 	l.site(m.Site)
 	m.SampleRateMillihertz = uint64(max(l.number("rate", rate), 0))
 	m.Channels = l.count("channels")
 
 	module, ok := d.module(l, "")
-	if ok && takesStationKey(module.Schema) && !l.has("rate") {
-		m.SampleRateMillihertz = ocmf.SampleRateMillihertz
-	}
 	if ok {
+		l.demand(statement.FactsOf(&module.Schema, d.Simulated))
 		m.Module, m.Parameters = module.Digest, d.stations.values(l, &module.Schema, nil)
+		if of, _ := instrument.For(module.Schema.Definition()); !l.has("rate") {
+			m.SampleRateMillihertz = of.SampleRateMillihertz
+		}
 	}
 	if ok && d.Defaults != nil {
-		d.Defaults(&m, &module.Schema, l.gives)
+		d.Defaults(&m, &module.Schema, l.has)
 	}
-	if ok && m.SampleRateMillihertz == 0 {
-		l.needs("rate")
+	if l.has("rate") && m.SampleRateMillihertz == 0 && len(*l.faults) == faults {
+		l.fault("rate", "%q is out of range", l.text("rate"))
 	}
 	if !l.keys(&m, d.Keys) || !ok {
 		return nil, nil
@@ -437,7 +436,7 @@ func (d *Drafting) parameters(l *line, id string, place statement.Place) (proto.
 		m.Seal = l.seal()
 	}
 	if l.has("table") {
-		m.NationalTable = l.text("table")
+		m.NationalTable = statement.TableID(l.text("table"))
 	}
 	var module typeapproval.Module
 	var old []approval.Value

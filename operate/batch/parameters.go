@@ -71,6 +71,9 @@ func (l *line) values(schema *approval.Schema, before []approval.Value) []int64 
 		column := parameterColumn(name)
 		if !l.has(column) {
 			l.refuseNamesake(name)
+			if _, stated := given[name]; !stated {
+				l.refuseOmitted(name)
+			}
 			continue
 		}
 		given[name] = l.quantity(column, "")
@@ -80,9 +83,6 @@ func (l *line) values(schema *approval.Schema, before []approval.Value) []int64 
 	}
 	if len(*l.faults) > faults {
 		return nil
-	}
-	if before == nil {
-		l.assumed = statement.Unstated(schema, given)
 	}
 	values, err := statement.Parameters(schema, given, before)
 	switch {
@@ -96,9 +96,28 @@ func (l *line) values(schema *approval.Schema, before []approval.Value) []int64 
 	return values
 }
 
-// gives is like has, but also counts a spacing in the column of its parameter.
-func (l *line) gives(column string) bool {
-	return l.has(column) || column == "spacing" && l.has(statement.Spacing)
+// refuseOmitted records a fault if the line must give a parameter that it leaves out.
+func (l *line) refuseOmitted(parameter string) {
+	switch {
+	case !slices.ContainsFunc(l.demanded, func(f approval.Field) bool { return f.Name == parameter }):
+	case parameter == statement.Spacing:
+		l.needs("spacing")
+	default:
+		l.needs(parameterColumn(parameter))
+	}
+}
+
+// demand records a fault for each field among the facts that the line leaves out. Its parameters are checked when
+// they are read.
+func (l *line) demand(facts statement.Facts) {
+	l.demanded = facts.Parameters
+	for _, column := range facts.Fields {
+		if column == "table" && !l.has(column) {
+			l.fault(column, "is missing: write the id of the national table, or %s", statement.NoTable)
+		} else {
+			l.needs(column)
+		}
+	}
 }
 
 // refuseExcesses records a fault for each value that is outside the module's limits.

@@ -116,19 +116,6 @@ func (k *Known) OddParameters(m proto.Message, schemas statement.Schemas) []stat
 	return statement.OddParameters(whole, schemas)
 }
 
-// Unstated returns the questions of [statement.Unstated] about the last table that d drafted, each only once.
-func (d *Drafting) Unstated() (questions []statement.Question) {
-	for _, text := range slices.Sorted(maps.Keys(d.assumed)) {
-		meters := d.assumed[text]
-		about := record.SubjectMeter(meters[0])
-		if len(meters) > 1 {
-			about += fmt.Sprintf(" and %d more", len(meters)-1)
-		}
-		questions = append(questions, statement.Question{Answer: statement.Assumed, About: about, Text: text})
-	}
-	return questions
-}
-
 // seen returns a question if the signer cannot see the instrument's site or seal.
 func (c *certified) seen() []statement.Question {
 	var missing []string

@@ -54,7 +54,7 @@ func TestAStationNeedsAConfirmedKey(t *testing.T) {
 		d := Drafting{Change: Register, Ledger: n.Store, NetworkID: n.ID, Now: today(n),
 			Modules: []typeapproval.Module{{Digest: digest.Plain(ocmf.Module()), Name: ocmf.Name, Version: ocmf.ModuleVersion,
 				Schema: approval.SchemaOf(ocmf.Schema()), Standing: state.InForce}},
-			ForAll: map[string]string{"module": "ocmf 1.0.0", "certificate": "1", "from": "2026-03-01",
+			ForAll: map[string]string{"module": "ocmf 1.0.0", "table": "none", "certificate": "1", "from": "2026-03-01",
 				"until": "2027-03-01"},
 			Keys: func(id string) (crypto.PublicKey, identity.SPKI, error) {
 				return statetest.Key(id).Public(), identity.SPKI{}, nil

@@ -20,7 +20,6 @@ import (
 	"github.com/lacre-metrology/lacre/internal/objections"
 	"github.com/lacre-metrology/lacre/internal/text/table"
 	"github.com/lacre-metrology/lacre/internal/text/walltime"
-	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/tabular"
 	"github.com/lacre-metrology/lacre/platform/workbook"
 )
@@ -161,7 +160,7 @@ type line struct {
 	unedited bool // it is a line of a listing, and changes no parameter
 	listing  bool // its table comes from "lacre meter list --csv"
 
-	assumed []statement.Question // about the parameters that a new meter's line leaves out
+	demanded []approval.Field // the module's parameters that the line must give
 }
 
 // fold returns a heading in lower case, with one space between its words.

@@ -25,7 +25,6 @@ func oddTLSKey(m proto.Message) []statement.Question {
 	if err != nil || !bytes.Equal(spki[:], keys.GetTlsSpki()) {
 		return nil
 	}
-	// OddNumbers is the kind of question that needs no flag: a script gets only a warning.
 	return []statement.Question{{Answer: statement.OddNumbers,
 		Text: "the digest of the TLS key is that of the signing key: does the meter use one key for both?"}}
 }

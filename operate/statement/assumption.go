@@ -21,16 +21,15 @@ func Assumptions(schema *approval.Schema) (list []instrument.Assumption) {
 	return list
 }
 
-// Unstated returns a question about each assumption that [Parameters] makes for a new meter with the given values.
-func Unstated(schema *approval.Schema, given map[string]string) (questions []Question) {
+// Unstated describes each assumption that [Parameters] makes for a simulated meter with the given values.
+func Unstated(schema *approval.Schema, given map[string]string) (texts []string) {
 	for _, a := range Assumptions(schema) {
 		if _, stated := given[a.Parameter]; !stated && hasParameter(schema, a.Parameter) {
-			text := fmt.Sprintf("%s is not stated, so it is 0, which is right only if %s. State %[1]s, even if it is 0",
-				a.Parameter, a.Condition)
-			questions = append(questions, Question{Answer: Assumed, Text: text})
+			texts = append(texts, fmt.Sprintf("%s is not stated, so it is 0, which is right only if %s. State %[1]s, "+
+				"even if it is 0", a.Parameter, a.Condition))
 		}
 	}
-	return questions
+	return texts
 }
 
 // CheckAssumptions fails if a meter's previous values contradict what a module assumes because it lacks a parameter.

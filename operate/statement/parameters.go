@@ -20,11 +20,10 @@ const Spacing = "channel_spacing"
 //  1. given, in human-readable form such as "channel_spacing": "2.5 m".
 //  2. before, the meter's previous values, which is nil for a new meter. A value is converted to the schema's unit and
 //     scale, and Parameters fails if that is not possible exactly.
-//  3. The defaults of the built-in instruments that measure the same quantity. A meter with previous values gets them
-//     only if the schema is that of a built-in module.
+//  3. The typical values of the built-in instruments that measure the same quantity. A meter with previous values gets
+//     only the presets of a built-in module.
 //
-// A meter with previous values never gets the default of an [instrument.Assumption], and must pass
-// [CheckAssumptions]. For a new meter, the caller should ask the questions of [Unstated].
+// A meter with previous values must pass [CheckAssumptions]. For a new meter, the caller must demand [FactsOf].
 func Parameters(schema *approval.Schema, given map[string]string, before []approval.Value) ([]int64, error) {
 	stated := make(map[string]int64)
 	for _, name := range slices.Sorted(maps.Keys(given)) {
@@ -37,9 +36,10 @@ func Parameters(schema *approval.Schema, given map[string]string, before []appro
 	if err := CheckAssumptions(schema, given, before); err != nil {
 		return nil, err
 	}
-	var defaults []approval.Value
-	if _, builtIn := instrument.Like(schema.Definition()); before == nil || builtIn != nil {
-		defaults = usual(schema)
+	defaults := usual(schema)
+	if before != nil {
+		_, module := instrument.For(schema.Definition())
+		defaults = slices.DeleteFunc(defaults, func(v approval.Value) bool { return !slices.Contains(module.Presets, v.Name) })
 	}
 	numbers := make([]int64, len(schema.Parameters))
 	var missing []approval.Field

@@ -30,7 +30,7 @@ func (q Question) String() string {
 	return q.About + ": " + q.Text
 }
 
-// Answer names the confirmation, such as a flag, that dismisses a Question.
+// Answer names the flag that answers a Question in advance.
 type Answer string
 
 // The answers.
@@ -38,10 +38,12 @@ const (
 	OddDates          Answer = "odd-dates"
 	SharedCertificate Answer = "shared-certificate"
 	Unseen            Answer = "unseen"
-	// OddNumbers has no flag: it is a question at a terminal, and a warning in a script.
-	OddNumbers Answer = "odd-numbers"
-	// Assumed is like OddNumbers. Stating the parameter dismisses it.
-	Assumed Answer = "assumed"
+	OddNumbers        Answer = "odd-numbers"
+	OddTable          Answer = "odd-table"
+	OddText           Answer = "odd-text"
+	// OddDelay confirms a channel delay that is longer than the meter's sample period allows. Such a delay is usually
+	// in the wrong unit and then biases every value, but slow filters can cause it too.
+	OddDelay Answer = "odd-delay"
 )
 
 // farAway is the distance from now beyond which an effective time is probably a mistake.
@@ -106,7 +108,7 @@ func OddParameters(m proto.Message, schemas Schemas) []Question {
 	if module.TimingWarning != nil {
 		channels := cmp.Or(int(setting.Channels), 2)
 		if text := module.TimingWarning(parameters, channels, setting.SampleRateMillihertz); text != "" {
-			questions = append(questions, Question{Answer: OddNumbers, Text: text})
+			questions = append(questions, Question{Answer: OddDelay, Text: text})
 		}
 	}
 

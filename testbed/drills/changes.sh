@@ -105,7 +105,7 @@ for o in "${organisations[@]}" county; do
 done
 for node in "${nodes[@]}"; do start "$node" "$bin"; done
 quietly lacre network wait operator
-equip "$bin/lacre"
+equip "$bin/lacre" --table none
 
 cp operator/trust founding.trust # the meter never gets another one
 "$bin/lacre" meter simulate north --network operator --trust founding.trust --passes 100000 --every 250ms >meter.log 2>&1 &

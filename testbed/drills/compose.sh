@@ -154,14 +154,15 @@ sign() { # sign FILE KEY OUT, at the authority
     --digest "$("$lacre" statement show "authority/files/$1" --digest)"
 }
 quietly at authority module test --out report.json
-quietly at authority approval draft --network $dir --notified-body inspection --manufacturer-key maker.pem \
+quietly at authority approval draft --network $dir --notified-body inspection --manufacturer Maker --manufacturer-key maker.pem \
   --test-report report.json --require 2 --of institute --of operator --of university --out approval.json
 sign approval.json inspection.pem half.dsse
 sign half.dsse maker.pem approval.dsse
 quietly at authority statement submit approval.dsse --network $dir
 quietly at operator module install speed --network $dir
 quietly at operator meter keygen north --network $dir
-quietly at operator meter register north --network $dir --draft north.json
+quietly at operator meter register north --network $dir --draft north.json \
+  --table none --rate 1000 --channels 2 --spacing 2000 --parameter channel_delay=0
 send operator authority north.json
 sign north.json inspection.pem north.dsse
 quietly at authority statement submit north.dsse --network $dir

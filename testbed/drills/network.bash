@@ -27,13 +27,13 @@ measure() {
   on "$1" bash -euo pipefail >"$work/said" 2>&1 <<'MEASURE' || { cat "$work/said" >&2; return 1; }
 network=/var/lib/lacre
 lacre module test --out report.json
-lacre approval draft --network $network --notified-body inspection --manufacturer-key maker.pem --test-report report.json --require 1 --of solo --out approval.json
+lacre approval draft --network $network --manufacturer Maker --manufacturer-key maker.pem --test-report report.json --out approval.json
 lacre statement sign approval.json --key inspection.pem --digest "$(lacre statement show approval.json --digest)" --out half.dsse
 lacre statement sign half.dsse --key maker.pem --digest "$(lacre statement show half.dsse --digest)" --out approval.dsse
 lacre statement submit approval.dsse --network $network
 lacre module install speed --network $network
 lacre meter keygen north --network $network
-lacre meter register north --network $network --key inspection.pem
+lacre meter register north --network $network --key inspection.pem --table none --rate 1000 --channels 2 --spacing 2000 --parameter channel_delay=0
 lacre meter simulate north --network $network --passes 5
 MEASURE
 }

@@ -67,7 +67,7 @@ quietly "$old/lacre" network wait operator
 equip "$old/lacre"
 for meter in south east; do
   quietly "$new/lacre" meter keygen "$meter" --network operator
-  quietly "$new/lacre" meter register "$meter" --network operator --key inspection.pem
+  quietly "$new/lacre" meter register "$meter" --network operator --key inspection.pem --table none "${simulated[@]}"
 done
 quietly "$old/lacre" meter simulate east --network operator --passes 1
 mkdir verifier && cp network/trust verifier/ # only the old build updates this copy

@@ -19,6 +19,8 @@ func init() {
 	i := instrument.Named(energy.Name)
 	m := i.Current()
 	m.Twin = energy.Measure
+	m.Presets = []string{"power_expanded_uncertainty", "current_delay_expanded_uncertainty", "nominal_voltage",
+		"nominal_frequency", "starting_current"}
 	m.Ranges, m.Rates = ranges, instrument.Range{Least: 2_000_000, Most: 100_000_000}
 	m.Recordings = instrument.Sizes{Channels: instrument.Range{Least: 2, Most: 6}, Paired: true,
 		LeastMilliseconds: 1000, MostSamples: 256 << 10}

@@ -21,6 +21,7 @@ func init() {
 	m.Twin = interval.Measure
 	m.Explain = explain
 	m.Warning = warning
+	m.Presets = []string{"calibration_expanded_uncertainty", "maximum_power"}
 	m.Ranges, m.Rates = interval.Ranges, instrument.Range{Least: interval.RateMillihertz, Most: interval.RateMillihertz}
 	i.Channels, i.SampleRateMillihertz = interval.Channels, interval.RateMillihertz
 	i.Model, i.Site = "simulated interval meter", "simulated household"

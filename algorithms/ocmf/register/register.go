@@ -28,6 +28,9 @@ func init() {
 	for _, f := range first.Parameters { // for a P-256 key, version 2 has the same parameters, followed by zeros
 		first.PerMeter = append(first.PerMeter, f.Name)
 	}
+	for _, f := range current.Parameters[len(first.Parameters):] {
+		current.Presets = append(current.Presets, f.Name)
+	}
 	current.PerMeter, current.Warning = first.PerMeter, warning
 	i.Channels, i.SampleRateMillihertz = 2, ocmf.SampleRateMillihertz
 	i.Model, i.Site = "simulated charging station", "simulated charging station"

@@ -23,10 +23,14 @@ func init() {
 	for at := range i.Modules { // all versions accept the same recordings
 		m := &i.Modules[at]
 		m.PerMeter = []string{m.Parameters[speed.ParameterSpacingMicrometres].Name}
+		m.Presets = []string{"channel_spacing_expanded_uncertainty", "effective_loop_length", "threshold_rise",
+			"threshold_fall", "min_signal_to_noise", "min_speed", "max_speed"}
 		m.Ranges, m.Rates = ranges, instrument.Range{Least: 50_000, Most: 100_000_000}
 		m.Recordings = instrument.Sizes{Channels: instrument.Range{Least: 2, Most: 16}, LeastSamples: 64,
 			MostSamples: 256 << 10}
 	}
+	i.Current().Presets = append(i.Current().Presets, "channel_delay_expanded_uncertainty",
+		"sample_rate_expanded_uncertainty")
 	delay := i.Current().Parameters[speed.ParameterChannelDelay]
 	i.Assumptions = []instrument.Assumption{{Parameter: delay.Name, Unit: delay.Unit,
 		Condition: "the detector reads all loops at the same instant"}}

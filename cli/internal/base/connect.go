@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"time"
 
@@ -248,7 +247,7 @@ func (t *Target) Desk(user drafting.User) *drafting.Desk {
 	}
 	return &drafting.Desk{Network: t.History(), Present: t.Present(), Replicas: replicas, User: user,
 		NoCertificate: netdir.SimulatedCertificate,
-		UsualPolicy:   "2 of (" + strings.Join(netdir.EndorsingOrganisations(), ", ") + ")",
 		NoReplica:     err != nil || network == nil || t.Server != "",
-		Simulated:     network != nil && network.Name == tlog.DevelopmentName}
+		// A node with a key that the user gave may belong to another network than the directory.
+		Simulated: network != nil && network.Name == tlog.DevelopmentName && t.spki == ""}
 }

@@ -93,9 +93,9 @@ func (t *Fitting) Measuring(a *App, schema *approval.Schema) ([]int64, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, question := range statement.Unstated(schema, named) {
-		a.Say("warning: %s (use --parameter NAME=VALUE)", question)
-		t.Warnings = append(t.Warnings, question.Text)
+	for _, text := range statement.Unstated(schema, named) {
+		a.Say("warning: %s (use --parameter NAME=VALUE)", text)
+		t.Warnings = append(t.Warnings, text)
 	}
 	if _, module := instrument.For(schema.Definition()); module.TimingWarning != nil {
 		if text := module.TimingWarning(values, 2, t.Recording.highestRate()); text != "" {
@@ -114,7 +114,11 @@ func NamedValues(list []string) (map[string]string, error) {
 		if !ok {
 			return nil, Usage("--parameter is %q; want NAME=VALUE, such as \"channel_spacing=2.5 m\"", p)
 		}
-		values[strings.TrimSpace(name)] = value
+		name = strings.TrimSpace(name)
+		if earlier, repeated := values[name]; repeated && earlier != value {
+			return nil, Usage("--parameter gives %s as both %q and %q: give one", name, earlier, value)
+		}
+		values[name] = value
 	}
 	return values, nil
 }

@@ -1,6 +1,7 @@
 package base
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -8,9 +9,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// These flags limit trust. An empty value usually comes from an unset shell variable, and a second value replaces the
-// first. Either would silently drop a limit that the user asked for, so both are errors. TestNoFlagDropsALimit finds
-// the flags that are missing here.
+// These flags limit trust. An empty value usually comes from an unset shell variable, and would silently drop a limit
+// that the user asked for, so it is an error. TestNoFlagDropsALimit finds the flags that are missing here.
 var (
 	limiting = []string{
 		// What a command checks against.
@@ -24,11 +24,11 @@ var (
 		"predecessor", "successor", "policy", "require", "of", "quorum", "limit", "readers", "observer",
 		"notified-body", "organisations", "keep-all", "keep-node", "leave-out", "without", "replaces", "draft",
 		"remove-notified-body", "remove-observer", "remove-organisation", "remove-replica", "lost", "abandon",
+		// Where a command connects, and who signs.
+		"network", "server", "ledger", "key", "signer",
 	}
 	// statementTimes are limits only in a command that drafts a statement. In a query they merely select.
 	statementTimes = []string{"from", "until", "at", "before", "last-intact"}
-	// overridable flags must not be empty either, but a script may override its own default with a later value.
-	overridable = []string{"network", "server", "ledger", "key", "signer"}
 	// keyed flags take several values of the form NAME=VALUE.
 	keyed = []string{"readers", "observer", "notified-body", "root-key", "evidence-key", "limit", "spki"}
 )
@@ -52,51 +52,52 @@ func (v *watchedValue) Set(text string) error {
 		return err
 	}
 	v.text = text
-	if value := v.String(); !slices.Contains(v.values, value) {
+	if value := cmp.Or(v.String(), text); !slices.Contains(v.values, value) {
 		v.values = append(v.values, value)
 	}
 	return nil
 }
 
-// WatchLimits prepares the flags of c for CheckGiven.
-func WatchLimits(c *cobra.Command) {
+// Unwatched returns the value with which a flag was declared.
+func Unwatched(f *pflag.Flag) pflag.Value {
+	if watched, ok := f.Value.(*watchedValue); ok {
+		return watched.Value
+	}
+	return f.Value
+}
+
+// WatchValues prepares the flags of c for CheckGiven.
+func WatchValues(c *cobra.Command) {
 	c.Flags().VisitAll(func(f *pflag.Flag) {
-		if !isLimit(c, f) || f.NoOptDefVal != "" {
-			return
-		}
-		switch value := f.Value.(type) {
-		case pflag.SliceValue: // it keeps all its values
-		case *datedValue:
-			value.Value = &watchedValue{Value: value.Value}
-		default:
-			f.Value = &watchedValue{Value: value}
+		if _, isList := f.Value.(pflag.SliceValue); !isList && f.NoOptDefVal == "" {
+			f.Value = &watchedValue{Value: f.Value}
 		}
 	})
 }
 
-// CheckGiven returns an error if a flag that limits trust is empty, or has values that contradict each other.
+// CheckGiven returns an error if a flag that takes one value has two, or if a flag that limits trust is empty or has
+// values that contradict each other.
 func CheckGiven(c *cobra.Command) (err error) {
 	c.Flags().Visit(func(f *pflag.Flag) {
-		if err == nil && (isLimit(c, f) || slices.Contains(overridable, f.Name)) {
-			err = checkGiven(f.Name, f.Value)
+		if err == nil {
+			err = checkGiven(c, f)
 		}
 	})
 	return err
 }
 
-func checkGiven(flag string, value pflag.Value) error {
-	switch v := value.(type) {
-	case *datedValue:
-		return checkGiven(flag, v.Value)
-	case pflag.SliceValue:
-		return checkList(flag, v.GetSlice())
-	case *watchedValue:
-		if len(v.values) > 1 {
-			return Usage("--%s is given more than once, and only the last value would count: give one", flag)
-		}
+func checkGiven(c *cobra.Command, f *pflag.Flag) error {
+	if watched, ok := f.Value.(*watchedValue); ok && len(watched.values) > 1 {
+		return Usage("--%s is given more than once, and only the last value would count: give one", f.Name)
 	}
-	if strings.TrimSpace(value.String()) == "" {
-		return emptyFlag(flag)
+	if !isLimit(c, f) {
+		return nil
+	}
+	if list, ok := f.Value.(pflag.SliceValue); ok {
+		return checkList(f.Name, list.GetSlice())
+	}
+	if strings.TrimSpace(f.Value.String()) == "" {
+		return emptyFlag(f.Name)
 	}
 	return nil
 }

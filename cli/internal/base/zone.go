@@ -98,12 +98,12 @@ func ResolveDates(c *cobra.Command) (err error) {
 	if flag == nil {
 		return nil
 	}
-	zone, ok := flag.Value.(*ZoneFlag)
+	zone, ok := Unwatched(flag).(*ZoneFlag)
 	if !ok || zone.Given == nil {
 		return nil
 	}
 	c.Flags().Visit(func(f *pflag.Flag) {
-		value, ok := f.Value.(Dated)
+		value, ok := Unwatched(f).(Dated)
 		if !ok {
 			return
 		}

@@ -24,7 +24,7 @@ func applyConventions(a *base.App, c *cobra.Command) {
 		base.OnlyWith(c, "scale", "offset")
 	}
 	acceptStrict(a, c)
-	base.WatchLimits(c)
+	base.WatchValues(c)
 	for _, child := range c.Commands() {
 		applyConventions(a, child)
 	}

@@ -251,11 +251,12 @@ func (w *drafter) byTable(t *testing.T, e *entry) outcome {
 	return w.run(t, []string{"meter", "batch", e.kind, table}, "--out")
 }
 
-// run runs a command that writes a draft. It answers all questions in advance, so that they become warnings.
+// run runs a command that writes a draft. It answers all questions in advance.
 func (w *drafter) run(t *testing.T, args []string, outFlag string) outcome {
 	c, _, err := newRoot(new(base.App)).Find(args)
 	noError(t, err)
-	for _, answer := range []string{"odd-dates", "odd-delay", "shared-certificate", "unseen"} {
+	for _, answer := range []string{"odd-dates", "odd-delay", "odd-numbers", "odd-table", "shared-certificate",
+		"unseen"} {
 		if c.Flags().Lookup(answer) != nil {
 			args = append(args, "--"+answer)
 		}
@@ -265,7 +266,7 @@ func (w *drafter) run(t *testing.T, args []string, outFlag string) outcome {
 	if code != base.ExitOK {
 		return outcome{refusal: stderr}
 	}
-	warnings := regexp.MustCompile(`(?m)^warning: .*`).FindAllString(stderr, -1)
+	warnings := regexp.MustCompile(`(?m)^(warning:|confirmed by) .*`).FindAllString(stderr, -1)
 	return outcome{statements: w.statementsIn(t, draft), remarks: warnings}
 }
 

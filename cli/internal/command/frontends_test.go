@@ -24,8 +24,8 @@ import (
 )
 
 // This file tests that a command, "lacre meter batch" and a form of "lacre office" draft the same statements from the
-// same fields, with the same questions, warnings and refusals. Only a command may guess one of the fields that
-// entry.demanded lists.
+// same fields, with the same questions, warnings and refusals. Only a command may guess a certificate, and none
+// guesses a fact about the instrument.
 
 // The kinds of entry that "lacre meter batch" lacks. They are named like their forms.
 const (
@@ -63,8 +63,15 @@ func (e *entry) demanded() map[string]string {
 	if e.kind == batch.Register || e.kind == batch.Resealed || e.kind == "verified" {
 		fields = map[string]string{"certificate": "C/new", "from": day(0), "until": day(12)}
 	}
+	if e.kind == batch.Register {
+		fields["table"] = "none"
+	}
 	if e.kind == batch.Register && e.of.Name == "" {
 		fields["rate"] = "10"
+		fields["channels"] = "1"
+	} else if e.kind == batch.Register && !e.of.Intervals && e.of.Session == nil {
+		fields["rate"] = fmt.Sprint(e.of.SampleRateMillihertz / 1000)
+		fields["channels"] = fmt.Sprint(e.of.Channels)
 	}
 	if e.kind == batch.Register && e.module.OnRoad() {
 		fields["spacing"] = "2500"
@@ -87,9 +94,7 @@ func (e *entry) choices() (required, optional map[string]string) {
 	case batch.Register:
 		maps.Copy(place, map[string]string{"model": "LX 2", "type-approval": "417/2025"})
 		required = map[string]string{"module": fmt.Sprintf("%x", e.module.Digest)}
-		if e.of.Name == "" { // only the form demands it
-			required["channels"] = "1"
-		} else {
+		if e.of.Name != "" {
 			place["channels"] = fmt.Sprint(e.of.Channels)
 		}
 		return required, place
@@ -128,7 +133,7 @@ func (e *entry) fill(random *rand.Rand, probability float64) {
 		return
 	}
 	for i, f := range e.module.Parameters {
-		necessary := e.of.Session != nil || e.kind == batch.Register && slices.Contains(e.module.PerMeter, f.Name)
+		necessary := e.of.Session != nil || e.kind == batch.Register && !slices.Contains(e.module.Presets, f.Name)
 		givenAsField := f.Name == statement.Spacing && e.fields["spacing"] != ""
 		if !givenAsField && (necessary || random.Float64() < probability/2) {
 			e.parameters[f.Name] = e.module.Typical[i]
@@ -201,9 +206,9 @@ func mistakes(random *rand.Rand) []mistake {
 }
 
 // topics matches each question and warning, in the wording of the terminal and in that of the office.
-var topics = regexp.MustCompile(`no national table \S+|does not measure|is not stated|sample period is only|` +
+var topics = regexp.MustCompile(`no national table \S+|does not measure|sample period is only|` +
 	`permissible error|more than 20 years|also given|more than a year|is not known here|refuses every recording|` +
-	`coordinates is 0|(omits|not given:) .*|is not given, so`)
+	`coordinates is 0|omits .*`)
 
 // fieldNames makes the office's labels equal to the flags.
 var fieldNames = strings.NewReplacer("--", "", "“", "", "”", "", "number of ", "", "sample ", "", "type approval",
@@ -243,14 +248,30 @@ func (w *drafter) compare(t *testing.T, e *entry, m mistake) {
 	}
 }
 
-// refuseGuesses checks that a table and a form refuse an entry that lacks a demanded field.
+// refuseGuesses checks that the front ends refuse an entry that lacks a demanded field, or a parameter that scales or
+// shifts a new meter's value.
 func (w *drafter) refuseGuesses(t *testing.T, e *entry) {
+	check := func(name string) {
+		isCertificate := name == "certificate" || name == "from" || name == "until"
+		if w.byTable(t, e).refusal == "" || w.byForm(t, e).refusal == "" {
+			t.Errorf("%s: a table or a form guesses %s", e.module.Name, name)
+		}
+		if !isCertificate && !strings.Contains(w.byCommand(t, e).refusal, name) {
+			t.Errorf("%s: the command does not ask for %s", e.module.Name, name)
+		}
+	}
 	for name, value := range e.demanded() {
 		delete(e.fields, name)
-		if w.byTable(t, e).refusal == "" || w.byForm(t, e).refusal == "" {
-			t.Errorf("a table or a form guesses %s", name)
-		}
+		check(name)
 		e.fields[name] = value
+	}
+	for _, name := range []string{"channel_delay", "voltage_full_scale", "current_full_scale", "current_delay",
+		"meter_constant", "correction", "interval_length"} {
+		if value, given := e.parameters[name]; given && e.kind == batch.Register {
+			delete(e.parameters, name)
+			check(name)
+			e.parameters[name] = value
+		}
 	}
 }
 
@@ -281,7 +302,7 @@ func TestEveryFrontEndDraftsTheSame(t *testing.T) {
 		run(e, all[0], 0)
 	}
 
-	w.rename(t, "metrology.example") // only a development network has defaults for the texts
+	w.rename(t, "metrology.example") // only a development network has defaults for the texts and the facts
 	w.openOffice(t)
 	for _, kind := range append(batch.Changes(), correctParameters, correctVerification, doubt) {
 		tried := make(map[string]bool)

@@ -65,7 +65,6 @@ func TestNoFlagDropsALimit(t *testing.T) {
 	}
 	_, names, _ := strings.Cut(string(text), "\n\n")
 	plain := strings.Fields(names)
-	overridable := []string{"network", "server", "ledger", "key", "signer"}
 	seen := map[string]bool{}
 	eachFlag(newRoot(&base.App{}), func(c *cobra.Command, f *pflag.Flag) {
 		kind := f.Name + " " + f.Value.Type()
@@ -78,11 +77,29 @@ func TestNoFlagDropsALimit(t *testing.T) {
 			t.Errorf("%s takes an empty --%s: add it to base/given.go or to testdata/plain-flags.txt",
 				c.CommandPath(), f.Name)
 		}
-		if _, isList := f.Value.(pflag.SliceValue); isList || slices.Contains(overridable, f.Name) {
+	})
+}
+
+// Of two values, a flag would keep only the last.
+func TestAFlagWithOneValueRefusesTwo(t *testing.T) {
+	pairs := [][2]string{{"1", "2"}, {"1h", "2h"}, {"2030-01-01", "2031-01-01"}, {"UTC", "Europe/Berlin"}, {"en", "pt-BR"},
+		{strings.Repeat("a", 64), strings.Repeat("b", 64)}, {"a:1", "b:1"}, {"raft", "bft"}, {"1%", "2%"},
+		{"1 of a", "1 of b"}, {"1MiB", "2MiB"}}
+	seen := map[string]bool{}
+	eachFlag(newRoot(&base.App{}), func(c *cobra.Command, f *pflag.Flag) {
+		kind := f.Name + " " + f.Value.Type()
+		if _, isList := f.Value.(pflag.SliceValue); isList || f.NoOptDefVal != "" || seen[kind] {
 			return
 		}
-		if checkFlags(c.CommandPath(), flag+strings.Repeat("a", 64), flag+strings.Repeat("b", 64)) == nil {
-			t.Errorf("%s drops the first of two --%s", c.CommandPath(), f.Name)
+		seen[kind] = true
+		at := slices.IndexFunc(pairs, func(p [2]string) bool { return f.Value.Set(p[0]) == nil && f.Value.Set(p[1]) == nil })
+		if at < 0 {
+			t.Errorf("%s --%s takes none of the test's values", c.CommandPath(), f.Name)
+			return
+		}
+		err := checkFlags(c.CommandPath(), "--"+f.Name+"="+pairs[at][0], "--"+f.Name+"="+pairs[at][1])
+		if err == nil || !strings.Contains(err.Error(), "more than once") {
+			t.Errorf("%s drops the first of two --%s: %v", c.CommandPath(), f.Name, err)
 		}
 	})
 }

@@ -70,7 +70,8 @@ func TestAModuleWhoseResultsCannotBeUsedGetsNoApproval(t *testing.T) {
 			{"module", "test", at("m.wasm")},
 			{"module", "test", at("m.wasm"), "--out", report},
 			{"approval", "draft", "--module", at("m.wasm"), "--test-report", report, "--fuel-limit", "1000000",
-				"--network-id", strings.Repeat("ab", 32), "--manufacturer-key", at("maker.pem")},
+				"--network-id", strings.Repeat("ab", 32), "--manufacturer-key", at("maker.pem"), "--public",
+				"--manufacturer", "Maker", "--notified-body", "body", "--of", "a"},
 		} {
 			if command[0] == "approval" {
 				command = append(command, "--untested-accuracy")

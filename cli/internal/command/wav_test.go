@@ -69,7 +69,7 @@ func TestWAVRecordingsFromTheTypeTestToItsRerun(t *testing.T) {
 		{"module test m.wasm new lab/a.wav --schema refusing.json --reference noted.csv --permissible 1% " +
 			"--uncertainty 0", base.ExitOK, "warning: Line 3 names a recording"},
 		{"key new k.pem", base.ExitOK, ""},
-		{"approval draft --network-id " + strings.Repeat("1", 64) + " --module m.wasm --schema s.json --recording " +
+		{"approval draft --network-id " + strings.Repeat("1", 64) + terms + " --module m.wasm --schema s.json --recording " +
 			"lab/a.wav --fuel-limit 300000000 --manufacturer-key k.pem --test-report r.json --out a.json",
 			base.ExitOK, ""},
 		// The draft is unsigned, which alone refutes it.
@@ -82,7 +82,7 @@ func TestWAVRecordingsFromTheTypeTestToItsRerun(t *testing.T) {
 		{"meter compare --module m.wasm piped --whole" + against, base.ExitOK, "2 passed"},
 		{"module test m.wasm piped" + against, base.ExitFailed, "give --whole"},
 		{"module test m.wasm piped --whole --out p.json --fuel-limit 300000000" + against, base.ExitOK, ""},
-		{"approval draft --network-id " + strings.Repeat("1", 64) + " --module m.wasm --schema s.json --recording " +
+		{"approval draft --network-id " + strings.Repeat("1", 64) + terms + " --module m.wasm --schema s.json --recording " +
 			"piped/a.wav --whole --fuel-limit 300000000 --manufacturer-key k.pem --test-report p.json --out b.json",
 			base.ExitOK, ""},
 		// The report records the flag.
@@ -96,3 +96,6 @@ func TestWAVRecordingsFromTheTypeTestToItsRerun(t *testing.T) {
 		}
 	}
 }
+
+// terms are the flags that an approval needs without a network.
+const terms = " --public --manufacturer Maker --notified-body body --of a"

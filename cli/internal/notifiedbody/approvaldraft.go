@@ -37,7 +37,7 @@ type approvalDraft struct {
 	require               int
 	of                    []string
 	policy                string
-	withheld              bool
+	withheld, published   bool
 	fitting               base.Fitting
 	changed               func(flag string) bool // reports whether the flag was given on the command line
 }
@@ -51,6 +51,11 @@ func NewApprovalDraft(a *base.App) *cobra.Command {
 		Long: `Writes a draft for the notified body and the manufacturer to sign. The command
 gets the next statement number from the network. To work offline, give
 --network-id and, for a renewal, --sequence and --predecessor.
+
+Outside a "lacre dev" network, give the manufacturer's name and key. The notified
+body and the policy come from the network: its only body, and a majority of the
+organisations that run an endorser. A module that is not built in needs --public
+or --withheld on every network, because publishing it cannot be undone.
 
 For a module that is not built in, the schema and the fuel limit come from the
 report of "lacre module test --out", which must be about this module. The
@@ -81,8 +86,8 @@ disclosure. From record version 6, it names the responsible body, and can move a
 start that is still ahead. A different module needs a new approval.`,
 		Example: `  lacre approval draft --test-report report.json --out approval.json
   lacre approval draft --of institute --of operator --of university --test-report report.json --out approval.json
-  lacre approval draft --module radar.wasm --test-report report.json --recording lab/ --out approval.json
-  lacre approval draft --network-id HEX --manufacturer-public HEX --test-report report.json --out approval.json
+  lacre approval draft --module radar.wasm --withheld --test-report report.json --recording lab/ --out approval.json
+  lacre approval draft --network-id HEX --notified-body ID --policy "2 of a, b, c" --manufacturer NAME --manufacturer-public HEX --test-report report.json --out approval.json
   lacre approval draft --renew approval.dsse --until 2036-01-01T00:00:00Z --out renewal.json`,
 		Args: base.Exactly(0),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -95,17 +100,19 @@ start that is still ahead. A different module needs a new approval.`,
 	d.OfflineFlags(c, "module", 1)
 	d.termFlags(c.Flags())
 	d.fitting.Flags(c.Flags())
-	d.Answers.ReportFlags(c.Flags())
 	f := c.Flags()
 	f.Lookup("recording").Usage = "file or folder with the report's recordings and reference table; with --rate, " +
 		"an additional input for the schema check (repeat)"
 	f.Lookup("predecessor").Usage += ", if --sequence is above 1"
 	f.StringVar(&d.renew, "renew", "", "`file` of the approval to renew")
+	d.Answers.Flags(f, statements.AboutReport...)
+	d.Answers.Flags(f, statement.OddNumbers)
 	base.IgnoredWith(c, "policy", "require", "of")
 	base.IgnoredWith(c, "manufacturer-public", "passphrase-file")
 	base.IgnoredWith(c, "renew", append(statements.TrialFlags(), "passphrase-file")...)
 	base.OnlyWith(c, "recording", statements.FormatFlags()...)
-	base.RareExcept(c, "module", "schema", "fuel-limit", "test-report", "out", "renew", "network")
+	base.RareExcept(c, "module", "schema", "fuel-limit", "test-report", "manufacturer", "manufacturer-key", "public",
+		"withheld", "out", "renew", "network")
 	return c
 }
 
@@ -116,11 +123,11 @@ func (d *approvalDraft) termFlags(f *pflag.FlagSet) {
 		"an approval with the same schema; not for a built-in module (default: the report's)")
 	f.Uint64Var(&d.fuelLimit, "fuel-limit", 0, "fuel limit for one run (default: the built-in module's, or the one "+
 		"that \"lacre module test\" proposed)")
-	f.StringVar(&d.body, "notified-body", netdir.NotifiedBody, "`id` of the notified body")
-	f.StringVar(&d.manufacturer, "manufacturer", netdir.Manufacturer, "`name` of the manufacturer")
+	f.StringVar(&d.body, "notified-body", "", "`id` of the notified body (default: the network's only one)")
+	f.StringVar(&d.manufacturer, "manufacturer", "", "`name` of the manufacturer")
 	f.StringVar(&d.key, "manufacturer-key", "",
 		"`file` of the manufacturer's public or private key; only the public key "+
-			"is used (default: the key in the network directory)")
+			"is used (default: on a development network, its example key)")
 	base.PassphraseVar(f, &d.passphraseFile)
 	f.Var(notation.KeyFlag(&d.public), "manufacturer-public",
 		"the manufacturer's public key in hexadecimal, as \"lacre key show\" prints it, instead of --manufacturer-key")
@@ -128,11 +135,13 @@ func (d *approvalDraft) termFlags(f *pflag.FlagSet) {
 	base.TimeVar(f, &d.validUntil, "until", "end of the approval's validity, not included (default: in ten years)")
 	f.StringVar(&d.report, "test-report", "", "`file` of the report from \"lacre module test --out FILE\"; the "+
 		"approval includes its SHA-256")
-	f.IntVar(&d.require, "require", 2, "how many of the --of organisations must endorse a measurement")
-	f.StringArrayVar(&d.of, "of", netdir.EndorsingOrganisations(),
-		"`organisation` that may endorse a measurement (repeat)")
+	f.IntVar(&d.require, "require", 0, "how many of the --of organisations must endorse a measurement (default: a "+
+		"majority)")
+	f.StringArrayVar(&d.of, "of", nil, "`organisation` that may endorse a measurement (repeat; default: those that "+
+		"run an endorser)")
 	base.PolicyVar(f, &d.policy, "policy",
 		"endorsement policy, such as \"2 of a, b, 2 of (c, d)\", instead of --require and --of")
+	f.BoolVar(&d.published, "public", false, "let anyone download the module; this cannot be undone")
 	f.BoolVar(&d.withheld, "withheld", false,
 		"give the module only to the endorsers that the policy names and to the notified body")
 }
@@ -154,9 +163,18 @@ func (d *approvalDraft) draft(ctx context.Context, a *base.App, desk *drafting.D
 	}
 	first := drafting.Approval{Terms: terms, Module: d.module, Schema: d.schema,
 		FuelLimit: ifGiven(d.changed("fuel-limit"), d.fuelLimit), From: d.validFrom, Trial: d.fitting.Trial(a),
-		Manufacturer: d.manufacturer, ManufacturerKey: func() (signature.Key, error) { return d.manufacturerKey(a) },
-		ModuleOmitted: !d.changed("module"), Recordings: d.fitting.Recording.Files,
+		Manufacturer: d.manufacturer, ModuleOmitted: !d.changed("module"), Recordings: d.fitting.Recording.Files,
 		ReadRecording: base.LabReader(io.Discard, false)}
+	if d.key == "" && d.public == "" && desk.Simulated {
+		network, err := d.Required()
+		if err != nil {
+			return nil, err
+		}
+		d.key = network.KeyPath(netdir.Manufacturer)
+	}
+	if d.key != "" || d.public != "" {
+		first.ManufacturerKey = func() (signature.Key, error) { return d.manufacturerKey(a) }
+	}
 	ownSettings := []string{"rate", "parameter", "values"}
 	if len(first.Recordings) > 0 {
 		ownSettings = statements.FormatFlags(ownSettings...)
@@ -170,19 +188,26 @@ func (d *approvalDraft) draft(ctx context.Context, a *base.App, desk *drafting.D
 	return desk.DraftApproval(ctx, first)
 }
 
-// terms returns the terms that the flags give. The flags' defaults apply to a first approval, not to a renewal.
+// terms returns the terms that the flags give.
 func (d *approvalDraft) terms() (drafting.Terms, error) {
-	first := d.renew == ""
-	if i := slices.IndexFunc(fixed, d.changed); !first && i >= 0 {
+	if i := slices.IndexFunc(fixed, d.changed); d.renew != "" && i >= 0 {
 		return drafting.Terms{}, base.Usage(
 			"a renewal cannot change --%s; \"lacre help approval draft\" lists what it "+
 				"can change", fixed[i])
 	}
+	withheld := ifGiven(d.changed("withheld"), d.withheld)
+	if d.changed("public") {
+		if withheld != nil {
+			return drafting.Terms{}, base.Usage("give --public or --withheld, not both")
+		}
+		withheld = new(!d.published)
+	}
 	who, err := d.endorsers()
 	return drafting.Terms{
-		Policy:       ifGiven(first || d.changed("policy") || d.changed("require") || d.changed("of"), who),
-		NotifiedBody: ifGiven(first || d.changed("notified-body"), d.body),
-		Withheld:     ifGiven(d.changed("withheld"), d.withheld),
+		Policy:       who,
+		Require:      ifGiven(d.changed("require"), d.require),
+		NotifiedBody: ifGiven(d.changed("notified-body"), d.body),
+		Withheld:     withheld,
 		TestReport:   d.report, Until: d.validUntil,
 	}, err
 }
@@ -199,19 +224,6 @@ func (d *approvalDraft) manufacturerKey(a *base.App) (key signature.Key, err err
 		}
 		return public.Key, nil
 	}
-	if d.key == "" && d.NetworkID == "" {
-		network, err := d.Network()
-		if err != nil {
-			return key, err
-		}
-		if network != nil {
-			d.key = network.KeyPath(netdir.Manufacturer)
-		}
-	}
-	if d.key == "" {
-		return key, base.Usage("the manufacturer's key is missing: give the network's directory with --network, or " +
-			"give --manufacturer-key or --manufacturer-public")
-	}
 	public, err := a.PublicHalf(d.key, d.passphraseFile)
 	if err != nil {
 		return key, fmt.Errorf("manufacturer's key: %w", err)
@@ -219,18 +231,19 @@ func (d *approvalDraft) manufacturerKey(a *base.App) (key signature.Key, err err
 	return statement.VerifierKey(public)
 }
 
-// endorsers returns the endorsement policy.
-func (d *approvalDraft) endorsers() (policy.Policy, error) {
-	if d.policy != "" {
+// endorsers returns the endorsement policy, or nil if the flags name no organisation.
+func (d *approvalDraft) endorsers() (*policy.Policy, error) {
+	switch {
+	case d.policy != "":
 		p, err := policy.Parse(d.policy)
 		if err != nil {
-			return p, base.Usage("--policy: %w", err)
+			return nil, base.Usage("--policy: %w", err)
 		}
-		return p, nil
+		return &p, nil
+	case len(d.of) == 0:
+		return nil, nil
+	case d.changed("require"):
+		return new(drafting.AtLeast(d.require, d.of)), nil
 	}
-	who := make([]policy.Policy, len(d.of))
-	for i, id := range d.of {
-		who[i] = policy.Organisation(id)
-	}
-	return policy.OutOf(d.require, who...), nil
+	return new(drafting.Majority(d.of)), nil
 }

@@ -23,7 +23,6 @@ import (
 	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/operate/batch"
-	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
@@ -67,7 +66,7 @@ meter: answer the question, or give --not-billed.`,
 	p.Trust.Flags(c)
 	f := c.Flags()
 	f.StringVar(&p.id, "id", "", "`name` of the test; it becomes public with the commitment")
-	f.StringVar(&p.body, "notified-body", netdir.NotifiedBody, "`id` of the notified body")
+	f.StringVar(&p.body, "notified-body", "", "`id` of the notified body (default: the network's only one)")
 	f.StringVar(&p.module, "module", "",
 		"`file` of the meter's module, or "+base.ModuleNames()+" (default: the meter's, if it "+
 			"is built in)")
@@ -77,7 +76,7 @@ meter: answer the question, or give --not-billed.`,
 		"rows per second of the recordings, in Hz")
 	f.StringVarP(&p.out, "out", "o", "", "`file` for the secret signals and results")
 	f.StringVar(&p.draft, "draft", "", "`file` for the draft of the commitment")
-	p.answers.NotBilledFlag(f)
+	p.answers.Flags(f, drafting.NotBilled)
 	base.IgnoredWith(c, "recording", "passes", "seed")
 	base.OnlyWith(c, "recording", statements.FormatFlags()...)
 	base.RareExcept(c, "id", "out", "draft", "passes", "recording", "rate", "notified-body", "not-billed", "network",
@@ -139,6 +138,11 @@ func (p *canaryPrepare) prepare(ctx context.Context, a *base.App, meterID string
 	life, err := readMeterLife(ctx, p.History(), s.NetworkID.String(), meterID)
 	if err != nil {
 		return nil, err
+	}
+	if p.body == "" {
+		if p.body, err = drafting.OnlyBody(life.Snapshot.Config()); err != nil {
+			return nil, err
+		}
 	}
 	module, err := p.moduleOf(life.Meter, meterID)
 	if err != nil {

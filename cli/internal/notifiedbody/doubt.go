@@ -60,6 +60,7 @@ its number from "lacre meter history".`,
 	d.flags(c)
 	c.Flags().Uint64Var(&d.doubt.Statement, "statement", 0,
 		"only measurements that depend on this statement about the meter")
+	d.Answers.Flags(c.Flags(), drafting.OnlyThis)
 	return c
 }
 

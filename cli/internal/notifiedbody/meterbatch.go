@@ -56,8 +56,8 @@ passphrase. "lacre statement submit" submits all statements.
 Columns are named after the flags of "lacre meter register", "parameters" and
 "status", or after the module's parameters. A unit may follow the name:
   meter, seal, site, lane, certificate, valid from, valid until, spacing (mm), rate (Hz)
-A registration has the defaults of "lacre meter register", except for the spacing,
-the certificate and its dates, and the rate of a module that is not built in.
+A registration needs the same facts as in "lacre meter register", and the
+certificate with its dates. In the column "table", none means no national table.
 In a table of new parameters, an empty cell keeps the value that the ledger has.
 The output of "lacre meter list --csv" is such a table. Use --column or --ignore
 for any other heading. A column that the change cannot set must agree with the ledger.
@@ -93,9 +93,8 @@ wrong, such as one certificate for two meters, it asks for confirmation.`,
 	f.StringVar(&m.stationKeys, "station-keys", "", "`table` with the columns \"serial\" and \"station key\" that "+
 		"confirms the keys of charging stations")
 	f.BoolVar(&m.keygen, "keygen", false, "generate missing meter keys, like \"lacre meter keygen\"")
-	m.Answers.Flags(f)
-	m.Answers.DelayFlag(f)
-	m.Answers.CarryFlag(f)
+	m.Answers.Flags(f, slices.Concat(statements.AboutVerification, statements.AboutParameters)...)
+	m.Answers.DoubtFlags(c)
 	base.RareExcept(c, "for-all", "column", "ignore", "keygen", "sheet", "zone", "out", "network")
 	return c
 }
@@ -110,6 +109,9 @@ func runMeterBatch(ctx context.Context, a *base.App, m *meterBatch, change, tabl
 		column, value, ok := strings.Cut(given, "=")
 		if !ok {
 			return base.Usage("--for-all is %q; want COLUMN=VALUE, such as \"reason=recall\"", given)
+		}
+		if earlier, repeated := d.ForAll[column]; repeated && earlier != value {
+			return base.Usage("the column %q has two defaults, %q and %q: give one", column, earlier, value)
 		}
 		d.ForAll[column] = value
 	}
@@ -149,7 +151,7 @@ func runMeterBatch(ctx context.Context, a *base.App, m *meterBatch, change, tabl
 	if err != nil {
 		return err
 	}
-	draft, err := desk.DraftBatch(ctx, d)
+	draft, err := desk.AskingOnce(func(desk *drafting.Desk) (*drafting.Draft, error) { return desk.DraftBatch(ctx, d) })
 	if err != nil {
 		return err
 	}

@@ -83,7 +83,7 @@ use "lacre meter status resealed" instead.`,
 	f.StringVar(&k.order.Reason, "reason", "",
 		"`description` of the mistake, recorded on the ledger; at most 256 bytes")
 	k.declare(f)
-	k.Answers.DelayFlag(f)
+	k.Answers.Flags(f, statements.AboutParameters...)
 	base.RareExcept(c, "statement", "reason", "certificate", "from", "until", "parameter", "also", "keep", "out",
 		"network")
 	return c

@@ -42,7 +42,8 @@ in the last 24 hours, it is a full hour one to two hours ahead, which leaves tim
 to sign. Without a terminal, the default stays now, with a warning: give --at.
 
 If the old parameters are in doubt, a change of only the site or the seal
-carries the doubt. Any other change ends it, unless you give --carry-doubts.`,
+carries the doubt. For any other change, say whether it ends the doubt
+(--ends-doubt) or keeps it (--carry-doubts).`,
 		Example: `  lacre meter parameters my-meter --seal 4712 --reason "loops replaced" --out parameters.json
   lacre meter parameters my-meter --parameter "channel_spacing=3 m" --reason "loops moved" --out parameters.json
   lacre meter parameters my-meter --module "speed 3.0.0" --parameter "channel_delay=0.5 ms" --out parameters.json`,
@@ -61,9 +62,10 @@ carries the doubt. Any other change ends it, unless you give --carry-doubts.`,
 	f := c.Flags()
 	f.StringVar(&reason, "reason", "", "`reason` to record on the ledger, at most 256 bytes")
 	p.declare(f)
-	d.Answers.DelayFlag(f)
-	d.Answers.CarryFlag(f)
-	base.Rare(c, "values", "latitude", "longitude", "lane", "network-id", string(drafting.OddDelay))
+	d.Answers.Flags(f, statements.AboutParameters...)
+	d.Answers.DoubtFlags(c)
+	base.RareExcept(c, "reason", "at", "module", "rate", "parameter", "site", "seal", "table", "carry-doubts", "out",
+		"network")
 	return c
 }
 
@@ -82,11 +84,14 @@ func (p *parameterFlags) declare(f *pflag.FlagSet) {
 	f.Float64Var(&p.longitude, "longitude", 0, "degrees east")
 	f.Uint32Var(&p.lane, "lane", 0, "number of the lane")
 	f.StringVar(&p.seal, "seal", "", "`number` on the physical seal")
-	f.StringVar(&p.table, "table", "", "`id` of the national table that applies to the meter's values; empty for none")
+	f.StringVar(&p.table, "table", "", "`id` of the national table that applies to the meter's values, or none")
 }
 
 // change returns the change that the flags describe.
 func (p *parameterFlags) change(id, reason string, given func(flag string) bool) (drafting.Parameters, error) {
+	if err := checkTable(p.table, given); err != nil {
+		return drafting.Parameters{}, err
+	}
 	named, err := base.NamedValues(p.parameters)
 	return drafting.Parameters{
 		Meter: id, Reason: reason, AtUnixNano: p.at, Named: named, Values: p.values,
@@ -99,4 +104,12 @@ func (p *parameterFlags) change(id, reason string, given func(flag string) bool)
 		LongitudeE7:          ifGiven(given("longitude"), base.DegreesE7(p.longitude)),
 		Lane:                 ifGiven(given("lane"), p.lane),
 	}, err
+}
+
+// checkTable refuses an empty --table, which an unset shell variable gives.
+func checkTable(table string, given func(flag string) bool) error {
+	if given("table") && table == "" {
+		return base.Usage("--table is empty: give the id of a national table, or --table none")
+	}
+	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -19,7 +20,6 @@ import (
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
-	"github.com/lacre-metrology/lacre/operate/netdir"
 )
 
 // registration is the command line of `meter register`.
@@ -61,15 +61,18 @@ manufacturer holds the private keys, give --enrolment, which proves that the
 meter holds its key. --public-key and --tls-spki register keys without proof.
 The meter fetches its registration from a gateway when it first sends.
 
-Fields that you omit are not certified; on a "lacre dev" network they are
-recorded as simulated. The parameters of a built-in module have defaults, except
-those that must be determined for each meter; set them with --parameter. For any
-other module, give all parameters. A speed meter's channel_delay is how much
-later each loop is read than the one before. State it, even if it is 0.`,
-		Example: `  lacre meter register my-meter --parameter channel_delay=0 --key notified-body.pem
-  lacre meter register br-001 --model "LX 2" --seal 4711 --certificate 2026/417 --from 2026-03-01 --draft br-001.json
-  lacre meter register br-002 --spacing 2500 --parameter "channel_delay=0.5 ms" --draft br-002.json
-  lacre meter register br-003 --public-key element.pub --tls-spki tls.pub --draft br-003.json`,
+Outside a "lacre dev" network, the facts that decide a value have no default:
+--table, --rate, --channels, and each parameter that scales or shifts the value.
+The command names all that are missing. The thresholds and uncertainties of a
+built-in module have defaults. For any other module, give all parameters. A speed
+meter's channel_delay is how much later each loop is read than the one before.
+
+Other fields that you omit are not certified; on a "lacre dev" network they are
+recorded as simulated.`,
+		Example: `  lacre meter register my-meter --key .lacre/dev/keys/notified-body.pem
+  lacre meter register br-001 --table br --rate 1000 --channels 2 --spacing 2500 --parameter "channel_delay=0.5 ms" --draft br-001.json
+  lacre meter register my-meter --model "LX 2" --seal 4711 --certificate 2026/417 --from 2026-03-01 --draft my-meter.json
+  lacre meter register my-meter --public-key element.pub --tls-spki tls.pub --draft my-meter.json`,
 		Args: base.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			var err error
@@ -97,10 +100,10 @@ later each loop is read than the one before. State it, even if it is 0.`,
 		"the built-in one, or else the only other in force)")
 	f.StringArrayVar(&r.parameters, "parameter", nil, "module parameter as `NAME=VALUE` with its unit, such as "+
 		"\"channel_spacing=2.5 m\" (repeat)")
-	f.Float64Var(&r.rate, "rate", 1000, "sample rate of each channel, in Hz")
-	f.Int64Var(&r.spacing, "spacing", netdir.SpacingMillimetres,
+	f.Float64Var(&r.rate, "rate", 0, "sample rate of each channel, in Hz")
+	f.Int64Var(&r.spacing, "spacing", 0,
 		"distance between two loops in mm, from centre to centre (before speed 3.0.0: between their front edges)")
-	f.Uint32Var(&r.channels, "channels", 2, "number of channels in a recording")
+	f.Uint32Var(&r.channels, "channels", 0, "number of channels in a recording")
 	f.StringVar(&r.model, "model", "", "the manufacturer's `designation` of the meter")
 	f.StringVar(&r.typeApproval, "type-approval", "", "`number` of the model's type approval certificate")
 	f.StringVar(&r.site, "site", "", "`name` of the meter's site")
@@ -108,7 +111,7 @@ later each loop is read than the one before. State it, even if it is 0.`,
 	f.Float64Var(&r.longitude, "longitude", 0, "degrees east")
 	f.Uint32Var(&r.lane, "lane", 1, "number of the lane")
 	f.StringVar(&r.seal, "seal", "", "`number` on the physical seal")
-	f.StringVar(&r.table, "table", "", "`id` of the national table that applies to the meter's values")
+	f.StringVar(&r.table, "table", "", "`id` of the national table that applies to the meter's values, or none")
 	f.StringVar(&r.certificate, "certificate", "", "`number` of the verification certificate")
 	f.StringVar(&r.report, "report", "", reportHelp)
 	base.MomentVar(f, &r.from, "from",
@@ -116,12 +119,13 @@ later each loop is read than the one before. State it, even if it is 0.`,
 	base.MomentVar(f, &r.until, "until", "end of the certificate's validity, not included")
 	f.IntVar(&r.days, "valid-days", 365, "how long the verification is valid, instead of --until")
 	r.enrolled.flags(f, "")
-	r.answers.Flags(f)
-	r.answers.DelayFlag(f)
+	r.answers.Flags(f, slices.Concat(statements.AboutVerification, statements.AboutParameters)...)
+	r.answers.TextFlag(c)
 	base.OnlyWith(c, "key", "passphrase-file")
 	base.OnlyWith(c, "public-key", "passphrase-file")
 	base.IgnoredWith(c, "draft", "json")
-	base.RareExcept(c, "key", "draft", "module", "parameter", "site", "seal", "certificate", "network")
+	base.RareExcept(c, "key", "draft", "module", "table", "rate", "channels", "spacing", "parameter", "site", "seal",
+		"certificate", "network")
 	return c
 }
 
@@ -150,7 +154,7 @@ func (r *registration) check(given func(flag string) bool) error {
 	case r.until != 0 && given("valid-days"):
 		return base.Usage("give --until or --valid-days, not both")
 	}
-	return nil
+	return checkTable(r.table, given)
 }
 
 func runRegister(ctx context.Context, a *base.App, r *registration, id string, given func(flag string) bool) error {
@@ -170,10 +174,13 @@ func runRegister(ctx context.Context, a *base.App, r *registration, id string, g
 		return err
 	}
 	desk := statements.NewDesk(a, &r.Target, r.answers)
-	draft, err := desk.DraftRegistration(ctx, drafting.Registration{
+	meter := drafting.Registration{
 		Meter: m, Module: r.module, Parameters: parameters, SpacingMillimetres: r.spacing, ValidDays: r.days,
 		Certificate: drafting.Certificate{Number: r.certificate, FromUnixNano: r.from, UntilUnixNano: r.until},
 		Given:       given, Immediate: r.draft == "",
+	}
+	draft, err := desk.AskingOnce(func(desk *drafting.Desk) (*drafting.Draft, error) {
+		return desk.DraftRegistration(ctx, meter)
 	})
 	if err != nil {
 		return err
@@ -185,9 +192,6 @@ func runRegister(ctx context.Context, a *base.App, r *registration, id string, g
 	s, err := meterFile(message, draft.Schemas)
 	if err != nil {
 		return err
-	}
-	if given("spacing") && s.SpacingMillimetres != r.spacing {
-		a.Say("warning: --spacing has no effect, because --parameter sets the spacing or the module has none")
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil { // it may not exist if the meter's keys are elsewhere
 		return err

@@ -7,6 +7,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/statements"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/operate/batch"
+	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
 // NewMeterStatus returns the command "lacre meter status".
@@ -85,7 +86,8 @@ refuses a draft that the ledger would refuse.`,
 		"for resealed: `directory` with a new key.pem and tls.pem (default: keep the keys)")
 	f.StringVar(&s.Reason, "reason", "", "`reason` to record on the ledger, at most 256 bytes")
 	proof.flags(f, "for resealed, instead of --new: ")
-	d.Answers.Flags(f)
+	d.Answers.Flags(f, statements.AboutVerification...)
+	d.Answers.Flags(f, statement.OddNumbers)
 	base.RareExcept(c, "at", "certificate", "from", "until", "seal", "reason", "out", "network")
 	return c
 }

@@ -183,10 +183,9 @@ func (o *officeRun) config(a *base.App) (c office.Config, err error) {
 	return c, nil
 }
 
-// developmentDefaults returns the terms of an approval on a development network.
+// developmentDefaults returns the manufacturer of a development network.
 func developmentDefaults(network *netdir.Network) map[string]string {
-	defaults := map[string]string{"notified-body": netdir.NotifiedBody, "manufacturer": netdir.Manufacturer,
-		"policy": "2 of " + strings.Join(netdir.EndorsingOrganisations(), ", ")}
+	defaults := map[string]string{"manufacturer": netdir.Manufacturer}
 	if signer, err := statement.ReadKey(network.KeyPath(netdir.Manufacturer)); err == nil {
 		if key, err := statement.VerifierKey(signer.Public()); err == nil {
 			defaults["manufacturer-public"] = fmt.Sprintf("%x", key.Raw())

@@ -15,6 +15,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/nationaltable"
+	"github.com/lacre-metrology/lacre/operate/statement"
 )
 
 // NewTable returns the command "lacre table".
@@ -64,6 +65,8 @@ replaces every version that would begin at the same time or later.`,
 	d.Target.Flags(c)
 	base.MomentVar(c.Flags(), &from, "from", "first capture time to which the version applies")
 	c.Flags().StringVarP(&d.Out, "out", "o", "", "`file` to write (default: stdout)")
+	d.Answers.Flags(c.Flags(), statement.OddNumbers, statement.OddTable)
+	d.Answers.TextFlag(c)
 	return c
 }
 

@@ -1,7 +1,6 @@
 package office
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/lacre-metrology/lacre/algorithms/speed"
@@ -25,11 +24,9 @@ func TestFormsNeverGuessTheChannelDelay(t *testing.T) {
 	const register, change = "form/register", "form/parameters"
 	fields := append([]string{"rate=1000"}, pumpWith("spacing=2000")...)
 
-	review := e.do("“Delay between channels” is not stated", register, append(fields, newer)...)
-	if page := e.do("There is a problem", review.path, "action=sign", "key=0"); strings.Contains(page.body, recorded) {
-		t.Fatal("the default was signed without a confirmation")
-	}
-	inPortuguese("“Atraso entre canais” não foi informado", register, append(fields, newer)...)
+	e.Desk.Simulated = false
+	e.do(`href="#`+delayField, register, append(fields, newer, "channels=2", "table=none")...)
+	e.Desk.Simulated = true
 	e.recordSetting(register, append(fields, older), 1, speed.DefaultParameters(2000)...)
 
 	e.do(`href="#`+delayField, change, "meter=pump", newer)

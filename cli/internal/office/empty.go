@@ -91,7 +91,10 @@ func (r *request) settleEmpty(in *field, c *selection) {
 	p := in.parameter
 	_, module := c.instrument()
 	usual, hasDefault := c.inherited(p, nil)
-	hasDefault = hasDefault && !slices.Contains(module.PerMeter, p.Name)
+	hasDefault = hasDefault && !slices.Contains(module.PerMeter, p.Name) && !slices.Contains(c.facts.Parameters, p)
+	if !c.isNew {
+		hasDefault = hasDefault && slices.Contains(module.Presets, p.Name)
+	}
 	at := slices.IndexFunc(c.current, func(v approval.Value) bool { return v.Name == p.Name })
 
 	switch {
@@ -114,10 +117,8 @@ func (r *request) settleEmpty(in *field, c *selection) {
 		if in.unusual {
 			in.Empty += " " + r.say("empty.differs", r.quantity(in, usual))
 		}
-	case !hasDefault, c.assumes(p.Name) && !c.isNew:
+	case !hasDefault:
 		in.Required = true
-	case c.assumes(p.Name):
-		in.Empty = r.say("empty.assumed", r.quantity(in, usual))
 	default:
 		in.Empty = r.say("empty.default", r.quantity(in, usual))
 		in.unusual = !c.isNew // the meter did not have this parameter

@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"fmt"
 	"html"
+	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -80,12 +81,13 @@ func (e *examiner) draftedSetting(review answer) (setting meterSetting) {
 type emptyTrial struct {
 	*examiner
 	modules map[string]schema.Definition // by the form's value that chooses them
+	usual   string                       // the value that chooses the default module
 	made    ed25519.PublicKey            // the last key that MeterKeys returned, also as the digest of a TLS key
 }
 
 var (
 	namesAValue = regexp.MustCompile(`^If empty, (?:the default is certified: |it stays )(.*?)\.` +
-		`(?: The default is .*)?$|^If empty, (.*) is certified, and you are asked to confirm it\.$`)
+		`(?: The default is .*)?$`)
 	namesNone = regexp.MustCompile(`^If empty, (it is not certified|it stays unset|no \w+ is recorded)\.$|` +
 		`^If both coordinates are empty, no position is certified`)
 )
@@ -121,7 +123,7 @@ func (c *emptyTrial) contents(m meterSetting) map[string]string {
 func (c *emptyTrial) holds(f shownField, m, before meterSetting) bool {
 	var value string
 	if found := namesAValue.FindStringSubmatch(f.empty); found != nil {
-		value = found[1] + found[2]
+		value = found[1]
 	}
 	of := approval.SchemaOf(c.modules[fmt.Sprintf("module=%x", m.GetAlgorithm())])
 	for i, p := range of.Parameters {
@@ -154,6 +156,19 @@ func (c *emptyTrial) holds(f shownField, m, before meterSetting) bool {
 	return value != "" && got == value
 }
 
+// typicalFields returns the facts about a built-in instrument's simulated meter, by the names of their fields.
+func typicalFields(d schema.Definition) map[string]string {
+	of, module := instrument.Like(d)
+	if of == nil {
+		return nil
+	}
+	fields := map[string]string{"rate": fmt.Sprint(of.SampleRateMillihertz / 1000), "channels": fmt.Sprint(of.Channels)}
+	for i, p := range approval.SchemaOf(d).Parameters {
+		fields[parameterName(p)] = p.Value(module.Typical[i]).Readable()
+	}
+	return fields
+}
+
 // compare sends a form with the given values, and with right ones in its other required fields. It compares what the
 // form says about each of the remaining fields with the draft, which it returns with its review.
 func (c *emptyTrial) compare(form string, before meterSetting, given ...string) (meterSetting, answer) {
@@ -163,7 +178,12 @@ func (c *emptyTrial) compare(form string, before meterSetting, given ...string) 
 	check(c.t, err)
 	right := map[string]string{"certificate": "C/1", "from": now.Format(time.DateOnly), "reason": "typo", "rate": "10",
 		"until": now.AddDate(1, 0, 0).Format(time.DateOnly), "channels": "1", spacingField: "1,8 m", delayField: "0",
-		stationKeyField: fmt.Sprintf("%x", key.Info())}
+		stationKeyField: fmt.Sprintf("%x", key.Info()), "table": "none"}
+	chosen := c.usual
+	if at := slices.IndexFunc(given, func(v string) bool { return strings.HasPrefix(v, "module=") }); at >= 0 {
+		chosen = given[at]
+	}
+	maps.Copy(right, typicalFields(c.modules[chosen]))
 
 	values := slices.Clone(given)
 	var empty []shownField
@@ -213,6 +233,7 @@ func TestEmptyFieldsMeanWhatTheFormSays(t *testing.T) {
 		modules = append(modules, approve(of.Current().Definition))
 	}
 	newer := "module=" + digest.Digest(instrument.Default().Current().Digest).String()
+	c.usual = newer
 	upgrades := map[string]string{older: newer, first: second}
 
 	for _, simulated := range []bool{true, false} {
@@ -242,7 +263,7 @@ func TestEmptyFieldsMeanWhatTheFormSays(t *testing.T) {
 	}
 
 	key := fmt.Sprintf("public-key=%x", testrand.Ed25519(t).Public())
-	typed := e.draftedSetting(e.registration("typed", "latitude=1", key))
+	typed := e.draftedSetting(e.registration("typed", "latitude=1", "table=none", delayField+"=0", key))
 	if m, _ := typed.(*recordv1.MeterRegistration); len(m.GetTlsSpki()) > 0 || m.GetSite().GetLongitudeE7() != 0 {
 		t.Errorf("a typed key and a latitude alone give %v", m)
 	}

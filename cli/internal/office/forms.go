@@ -86,8 +86,8 @@ var forms = append([]*form{
 
 	{"approve", software, slices.Concat(moduleSource, []field{upload("test-report").must(),
 		{Name: "recording", Type: "files"}, upload("schema"), text("fuel-limit"),
-		text("notified-body").must(), text("manufacturer").must(),
-		text("manufacturer-public").must(), text("policy").must(), date("from"), date("until"), tick("withheld")}), approve},
+		text("notified-body"), text("manufacturer").must(), text("manufacturer-public").must(), text("policy"),
+		date("from"), date("until"), choice("disclosure", among("disclosure.", "public", "withheld"))}), approve},
 	{"module-status", software, []field{approved.must(),
 		choice("change", among("change.", "withdraw", "suspend", "resume", "supersede")).must(),
 		choice("successor", approvedModules), text("at"), reason}, moduleStatus},
@@ -268,12 +268,19 @@ func approve(s *submission) (string, error) {
 		return public.Key, nil
 	})
 	a := drafting.Approval{
-		Terms: drafting.Terms{Policy: new(parse(s, "policy", policy.Parse)), NotifiedBody: new(s.text("notified-body")),
-			TestReport: s.path("test-report"), Withheld: new(s.text("withheld") != ""),
-			Until: s.time("until")},
+		Terms:  drafting.Terms{TestReport: s.path("test-report"), Until: s.time("until")},
 		Module: s.module(), Schema: s.path("schema"), From: s.time("from"),
 		Manufacturer: s.text("manufacturer"), ManufacturerKey: func() (signature.Key, error) { return key, nil },
 		Recordings: s.paths("recording"), ReadRecording: base.LabReader(io.Discard, false),
+	}
+	if s.text("policy") != "" {
+		a.Policy = new(parse(s, "policy", policy.Parse))
+	}
+	if body := s.text("notified-body"); body != "" {
+		a.NotifiedBody = &body
+	}
+	if disclosure := s.text("disclosure"); disclosure != "" {
+		a.Withheld = new(disclosure == "withheld")
 	}
 	if s.text("fuel-limit") != "" {
 		a.FuelLimit = new(s.number("fuel-limit"))

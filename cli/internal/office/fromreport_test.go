@@ -50,12 +50,13 @@ func TestAnApprovalFromAReportIsShownAndThenNamesTheInstallation(t *testing.T) {
 	check(t, err)
 	form := []string{"module-file@gauge.wasm=" + module, "test-report@report.json=" + string(report),
 		"notified-body=" + devnet.NotifiedBody, "manufacturer=maker", fmt.Sprintf("manufacturer-public=%x", key.Raw()),
-		"policy=2 of institute, operator, university"}
+		"policy=2 of institute, operator, university", "disclosure=public"}
 	with := func(more ...string) []string { return slices.Concat(form, more) }
 	const tested = "recording@a.csv=" + gaugeRecording
 
 	inbox := t.TempDir()
 	author := start(t, inbox)
+	author.do("choose whether it is public or withheld", "form/approve", form[:len(form)-1]...)
 	author.do(`recording "a.csv" is missing: upload`, "form/approve", form...)
 	author.do("a.csv is not the recording that was tested", "form/approve", with("recording@a.csv=1,2\n")...)
 	author.do("Recordings are checked only if", "form/approve", with(tested, "fuel-limit=5000", "schema@s.json={}")...)

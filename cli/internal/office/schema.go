@@ -33,6 +33,7 @@ type selection struct {
 	module  typeapproval.Module // zero if the user has yet to choose one
 	implied typeapproval.Module // the one that applies if the form names none
 	isNew   bool
+	facts   statement.Facts   // what the form must state; empty unless the meter is new
 	setting *claim.Parameters // what the form starts from; nil if the meter is new or was not found
 	current []approval.Value  // the parameters of setting
 }
@@ -91,6 +92,9 @@ func (r *request) selected(f *form, values url.Values) (*selection, error) {
 	}
 	c.implied = c.module
 	choose(strings.TrimSpace(values.Get("module")))
+	if c.isNew {
+		c.facts = statement.FactsOf(&c.module.Schema, r.desk.Simulated)
+	}
 	return c, nil
 }
 
@@ -114,7 +118,7 @@ func (r *request) fitted(f *form, values url.Values) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
-	of, module := c.instrument()
+	_, module := c.instrument()
 	fitted := *f
 	fitted.fields = nil
 	for _, in := range f.fields {
@@ -127,14 +131,12 @@ func (r *request) fitted(f *form, values url.Values) (*form, error) {
 				continue
 			}
 		case "rate":
-			in.Required = c.isNew && of.Name == ""
 			in.Limits = r.rateLimits(c)
-		case "channels":
-			in.Required = c.isNew && of.Name == ""
 		case "module":
 			in.Required = c.isNew && c.implied.Digest.IsZero()
 			in.Refreshes = true
 		}
+		in.Required = in.Required || slices.Contains(c.facts.Fields, in.Name)
 		if !in.Required && in.Type != "checkbox" {
 			in.Empty = r.whenEmpty(in.Name, c)
 		}

@@ -37,8 +37,7 @@ func (e *examiner) approval(want, report string) answer {
 	key, err := statement.VerifierKey(private.Public())
 	check(e.t, err)
 	return e.do(want, "form/approve", "built-in=interval", "test-report@report="+report,
-		"notified-body="+devnet.NotifiedBody, "manufacturer=maker", fmt.Sprintf("manufacturer-public=%x", key.Raw()),
-		"policy=2 of institute, operator, university")
+		"manufacturer=maker", fmt.Sprintf("manufacturer-public=%x", key.Raw()))
 }
 
 func TestEverySignerIsAskedAboutABadTestReport(t *testing.T) {

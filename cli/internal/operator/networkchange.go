@@ -46,6 +46,7 @@ certified it, each with their quorum (rule C6). Afterwards run
 // changeDraft is the command line of `network change draft`.
 type changeDraft struct {
 	from                 base.Target
+	answers              statements.Answered
 	trust                base.TrustFlags
 	history, out, folder string
 	order                change.Order
@@ -89,6 +90,7 @@ pass to the others.`,
 	})
 	d.from.Flags(c)
 	d.trust.Flags(c)
+	d.answers.TextFlag(c)
 	d.Flags(c)
 	f := c.Flags()
 	f.StringVar(&d.history, "configurations", "",
@@ -176,7 +178,7 @@ func runChangeDraft(ctx context.Context, a *base.App, d *changeDraft) error {
 			return err
 		}
 	}
-	e, err := statements.CreateDraft(a, cmp.Or(d.out, freeName(d.folder, "change.json")), config)
+	e, err := d.answers.CreateDraft(a, cmp.Or(d.out, freeName(d.folder, "change.json")), config)
 	if err != nil {
 		return err
 	}

@@ -39,6 +39,7 @@ measurements can no longer be recomputed (docs/adr/0017).`,
 // expireDraft is the command line of `network expire draft`.
 type expireDraft struct {
 	base.Target
+	answers        statements.Answered
 	trust          base.TrustFlags
 	networkID, out string
 	order          expiry.Order
@@ -62,6 +63,7 @@ earlier blocks.`,
 	})
 	d.Flags(c)
 	d.trust.Flags(c)
+	d.answers.TextFlag(c)
 	f := c.Flags()
 	base.DigestVar(f, &d.networkID, "network-id", "id of the network; needed without a network directory")
 	f.StringVar(&d.order.Rule, "rule", "", "the `law` or policy that requires or allows it, recorded on the ledger")
@@ -100,7 +102,7 @@ func runExpireDraft(ctx context.Context, a *base.App, d *expireDraft) error {
 	if err != nil {
 		return err
 	}
-	e, err := statements.CreateDraft(a, d.out, decision)
+	e, err := d.answers.CreateDraft(a, d.out, decision)
 	if err != nil {
 		return err
 	}

@@ -68,7 +68,7 @@ awaited.`,
 	s.recovery.declare(c)
 	s.target.Patience.Flags(c)
 	f := c.Flags()
-	s.answers.OperatorFlags(f)
+	s.answers.Flags(f, statements.AboutOwnDrafts...)
 	f.StringVar(&s.folderPath, "folder", "", "`folder` that the organisations share")
 	f.StringSliceVar(&s.organisations, "organisations", nil, "draft a network of these organisations: ID,ID,..")
 	f.StringVar(&s.fingerprint, "fingerprint", "", "40 `digits` that the drafter read out to you (default: prompt)")

@@ -31,6 +31,7 @@ import (
 type nodeDraft struct {
 	base.Target
 	base.Signing
+	answers                     statements.Answered
 	networkID, predecessor, out string
 	sequence                    uint64
 }
@@ -38,6 +39,7 @@ type nodeDraft struct {
 func (d *nodeDraft) flags(c *cobra.Command) {
 	d.Target.Flags(c)
 	d.Signing.Flags(c)
+	d.answers.TextFlag(c)
 	f := c.Flags()
 	base.DigestVar(f, &d.networkID, "network-id", "network id, for drafting offline")
 	f.Uint64Var(&d.sequence, "sequence", 1, "with --network-id: number of this statement about the node")
@@ -80,7 +82,7 @@ func (d *nodeDraft) place(ctx context.Context, a *base.App, id string) (statemen
 // conclude writes the draft of a statement, or signs and submits it. If nodeKey is a file name, that key also signs.
 func conclude(ctx context.Context, a *base.App, d *nodeDraft, m proto.Message, nodeKey string) error {
 	if !d.signs() {
-		e, err := statements.CreateDraft(a, d.out, m)
+		e, err := d.answers.CreateDraft(a, d.out, m)
 		if err != nil {
 			return err
 		}
@@ -98,7 +100,7 @@ func conclude(ctx context.Context, a *base.App, d *nodeDraft, m proto.Message, n
 // showAndSign prints a statement and signs it. If nodeKey is a file name, that key also signs.
 func (d *nodeDraft) showAndSign(ctx context.Context, a *base.App, m proto.Message,
 	nodeKey string) (*envelope.Envelope, error) {
-	if err := statements.AskAboutControls(a, m); err != nil {
+	if err := d.answers.AskAboutControls(a, m); err != nil {
 		return nil, err
 	}
 	_, e, err := statement.NewDraft(m)

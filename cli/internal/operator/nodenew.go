@@ -82,7 +82,7 @@ Exit code with --folder: 2 while something is awaited.`,
 	})
 	f := c.Flags()
 	n.key.Flags(f)
-	n.answers.OperatorFlags(f)
+	n.answers.Flags(f, statements.AboutOwnDrafts...)
 	base.NetworkVar(c, &n.network, "`directory` that \"lacre network assemble\" wrote, if DIR has joined no "+
 		"network yet (default with --network-id: $"+base.NetworkVariable+")")
 	base.DigestVar(f, &n.networkID, "network-id", "with --network: the expected id of the network")

@@ -43,7 +43,8 @@ at least one hour. Statements that are already on the ledger are skipped.`,
 		},
 	}
 	t.Flags(c)
-	answers.CarryFlag(c.Flags())
+	answers.DoubtFlags(c)
+	answers.TextFlag(c)
 	base.MomentVar(c.Flags(), &at, "at",
 		"first capture time to which the changes apply (default: as in the old draft, if possible)")
 	c.Flags().StringVarP(&out, "out", "o", "", "`file` to write (default: stdout)")
@@ -55,7 +56,9 @@ func runRedraft(ctx context.Context, a *base.App, desk *drafting.Desk, file stri
 	if err != nil {
 		return err
 	}
-	draft, err := desk.Redraft(ctx, b, at)
+	draft, err := desk.AskingOnce(func(desk *drafting.Desk) (*drafting.Draft, error) {
+		return desk.Redraft(ctx, b, at)
+	})
 	if err != nil {
 		return err
 	}

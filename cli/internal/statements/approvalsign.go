@@ -3,6 +3,7 @@ package statements
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -69,7 +70,8 @@ checks it with your --makers and --challenge-secret, and refuses a false one.
 
 Changes are marked as OLD -> NEW. The command asks for confirmation if something
 looks wrong, such as a date in 2072, a certificate that another meter already
-has, or a meter whose site and seal are not shown.`,
+has, or a meter whose site and seal are not shown. Without a terminal, it fails
+and names the flags that confirm these.`,
 		Example: `  lacre statement sign approval.json --key notified-body.pem --genesis genesis --out half.dsse
   lacre statement sign approval.json --key notified-body.pem --network network --online --out half.dsse
   lacre statement sign approval.json --key body.pem --module radar.wasm --recording passage.csv --rate 1000 --out half.dsse
@@ -90,8 +92,7 @@ has, or a meter whose site and seal are not shown.`,
 		"submit the signed statement and wait for certification, instead of writing a file")
 	s.fitting.Flags(f)
 	s.comparing.flags(f)
-	s.answers.Flags(f)
-	s.answers.ReportFlags(f)
+	s.answers.Flags(f, slices.Concat(AboutVerification, AboutParameters, AboutReport)...)
 	EnrolmentFlags(f, &s.chips)
 	testReportFlag(f, &s.testReport)
 	f.StringVar(&s.module, "module", "", "`file` of the module being approved, which is checked against the schema "+
@@ -122,17 +123,16 @@ func runSign(ctx context.Context, a *base.App, s *signRun, path string) error {
 	if err != nil {
 		return err
 	}
-	if !a.OnTerminal() { // for compatibility, non-interactive callers get warnings instead of questions
-		s.answers.oddDates, s.answers.sharedCertificate, s.answers.unseen = true, true, true
-	}
 	reports, err := findTestReports(file, s.testReport)
 	if err != nil {
 		return err
 	}
 	desk := s.Desk(a, s.answers)
 	desk.Submitting = s.submitNow
-	review, err := desk.Review(ctx, file, drafting.ReviewOptions{NewKey: s.newKey, Module: s.module,
-		Trial: s.fitting.Trial(a), Reports: office.Available(reports)})
+	review, err := desk.AskingOnce(func(desk *drafting.Desk) (*drafting.Review, error) {
+		return desk.Review(ctx, file, drafting.ReviewOptions{NewKey: s.newKey, Module: s.module,
+			Trial: s.fitting.Trial(a), Reports: office.Available(reports)})
+	})
 	if err != nil {
 		return err
 	}

@@ -15,8 +15,8 @@ import (
 )
 
 // CreateDraft writes an unsigned statement to a new file.
-func CreateDraft(a *base.App, path string, m proto.Message) (*envelope.Envelope, error) {
-	if err := AskAboutControls(a, m); err != nil {
+func (q *Answered) CreateDraft(a *base.App, path string, m proto.Message) (*envelope.Envelope, error) {
+	if err := q.AskAboutControls(a, m); err != nil {
 		return nil, err
 	}
 	file, e, err := statement.NewDraft(m)
@@ -27,8 +27,8 @@ func CreateDraft(a *base.App, path string, m proto.Message) (*envelope.Envelope,
 }
 
 // AskAboutControls asks about the control characters in a statement that is drafted without a desk.
-func AskAboutControls(a *base.App, m proto.Message) error {
-	return drafting.AskAboutControls(terminal{app: a}, m)
+func (q *Answered) AskAboutControls(a *base.App, m proto.Message) error {
+	return drafting.AskAboutControls(terminal{a, *q}, m)
 }
 
 // Write writes a draft to path, or to stdout, and prints the digest that the signers compare.
@@ -61,8 +61,17 @@ func OfflineDesk(a *base.App, t *base.Target, answers Answered, networkID string
 		return desk, nil
 	}
 	place, err := offlinePlace(networkID, sequence, predecessor)
-	desk.NetworkID, desk.Offline = networkID, &place
+	desk.Offline = &place
+	selectNetwork(desk, t, networkID)
 	return desk, err
+}
+
+// selectNetwork applies --network-id. A development network's defaults do not apply to a draft for another network.
+func selectNetwork(desk *drafting.Desk, t *base.Target, networkID string) {
+	desk.NetworkID = networkID
+	if network, err := t.Network(); err == nil && network != nil && networkID != "" && networkID != network.NetworkID {
+		desk.Simulated = false
+	}
 }
 
 // offlinePlace parses a statement's position from the command line.
@@ -110,6 +119,7 @@ func (d *Drafting) flags(c *cobra.Command, networkIDUsage string) {
 	d.Target.Flags(c)
 	base.DigestVar(c.Flags(), &d.NetworkID, "network-id", networkIDUsage)
 	c.Flags().StringVarP(&d.Out, "out", "o", "", "`file` to write (default: stdout)")
+	d.Answers.TextFlag(c)
 }
 
 // Desk returns the desk that the flags describe.
@@ -118,7 +128,7 @@ func (d *Drafting) Desk(a *base.App) (*drafting.Desk, error) {
 		return OfflineDesk(a, &d.Target, d.Answers, d.NetworkID, d.sequence, d.predecessor)
 	}
 	desk := NewDesk(a, &d.Target, d.Answers)
-	desk.NetworkID = d.NetworkID
+	selectNetwork(desk, &d.Target, d.NetworkID)
 	return desk, nil
 }
 
@@ -128,7 +138,7 @@ func (d *Drafting) Run(a *base.App, f func(*drafting.Desk) (*drafting.Draft, err
 	if err != nil {
 		return err
 	}
-	draft, err := f(desk)
+	draft, err := desk.AskingOnce(f)
 	if err != nil {
 		return err
 	}

@@ -90,14 +90,15 @@ func (n *network) found(h history) {
 	n.approveModule()
 	for _, id := range []string{"north", "south"} {
 		n.sh(n.dir, "lacre meter keygen %s --network meter", id)
-		n.sh(n.dir, "lacre meter register %s --network meter --key inspection.pem", id)
+		n.sh(n.dir, "lacre meter register %s --network meter --key inspection.pem "+meterFacts, id)
 	}
 }
 
 func (n *network) approveModule() {
 	n.must(os.WriteFile(filepath.Join(n.dir, "report.json"), []byte("{}"), 0o600))
 	n.sh(n.dir, "lacre key new maker.pem")
-	n.sh(n.dir, "lacre approval draft --network network --notified-body inspection --manufacturer-key maker.pem "+
+	n.sh(n.dir, "lacre approval draft --network network --notified-body inspection --manufacturer Maker "+
+		"--manufacturer-key maker.pem "+
 		"--test-report report.json --require 2 --of institute --of operator --of university --out approval.json "+
 		"--unchecked-report")
 	sum := strings.TrimSpace(n.sh(n.dir, "lacre statement show approval.json --digest"))
@@ -105,3 +106,6 @@ func (n *network) approveModule() {
 		"--unchecked-report --digest %s", sum)
 	n.sh(n.dir, "lacre module install speed --network operator/lacre")
 }
+
+// meterFacts are the flags that describe a simulated speed meter.
+const meterFacts = "--table none --rate 1000 --channels 2 --spacing 2000 --parameter channel_delay=0"

@@ -178,7 +178,7 @@ func (n *network) prepareDecisions(m *machine) *decisions {
 	n.sh(m.root, "lacre node new %s --medium media/a --key media/a/keys/%s.pem --learn lacre/network.json --enlist "+
 		"--endorser %s=127.0.0.1:%d", name, m.name, d.node, n.ports())
 	n.sh(n.dir, "lacre meter keygen %s --network %s", d.meter, m.dir())
-	n.sh(n.dir, "lacre meter register %s --network %s --key inspection.pem", d.meter, m.dir())
+	n.sh(n.dir, "lacre meter register %s --network %s --key inspection.pem "+meterFacts, d.meter, m.dir())
 
 	keyFile := filepath.Join(n.dir, name+".evidence")
 	key := publicKey.FindString(n.sh(n.dir, "lacre evidence key %s", keyFile))

@@ -95,7 +95,7 @@ var showTheText = []string{
 func (n *network) recordAwkwardTexts() {
 	draft := func(line string) {
 		n.t.Helper()
-		args := strings.Fields(line)
+		args := strings.Fields(line + " --odd-text")
 		for i := range args {
 			args[i] = strings.ReplaceAll(args[i], "TEXT", awkward)
 		}
@@ -103,8 +103,8 @@ func (n *network) recordAwkwardTexts() {
 		if a.code != 0 {
 			n.t.Fatalf("lacre %s: %s", line, a)
 		}
-		if !strings.Contains(a.stderr, "warning: should the text") {
-			n.t.Errorf("lacre %s does not warn about the control characters:\n%s", line, a.stderr)
+		if !strings.Contains(a.stderr, "confirmed by --odd-text: should the text") {
+			n.t.Errorf("lacre %s does not ask about the control characters:\n%s", line, a.stderr)
 		}
 	}
 	enact := func(lines ...string) {
@@ -189,6 +189,9 @@ func (n *network) checkRow(line string) {
 				n.write(name, n.read(args[i]))
 				args[i] = name
 			}
+		}
+		if c.Flags().Lookup("odd-text") != nil {
+			args = append(args, "--odd-text")
 		}
 		if format != "" {
 			args = append(args, "--"+format)

@@ -29,6 +29,7 @@ import (
 // Terms are the parts of an approval that a renewal may change. Zero values change nothing.
 type Terms struct {
 	Policy       *policy.Policy
+	Require      *int // instead of Policy: how many of the organisations that run an endorser must agree
 	NotifiedBody *string
 	TestReport   string // file
 	Withheld     *bool
@@ -40,12 +41,14 @@ type Terms struct {
 
 // An Approval is the first approval of a module.
 type Approval struct {
-	Terms                // Policy, NotifiedBody and TestReport are required
+	// Terms needs TestReport and, unless the module is built in, Withheld. The default of NotifiedBody is the network's
+	// only body, and that of Policy is a majority of the organisations that run an endorser.
+	Terms
 	Module       string  // file, or the name of a built-in module
 	Schema       string  // file; only for a module that is not built in; the default is the report's
 	FuelLimit    *uint64 // the default is the built-in module's, or the one that the report proposes
 	Manufacturer string
-	// ManufacturerKey returns the public key that the approval names.
+	// ManufacturerKey returns the public key that the approval names. It is nil if the user gave none.
 	ManufacturerKey func() (signature.Key, error)
 	From            time.Time // the default is an hour ago
 	Trial           Trial     // applies only if NeedsReport is false
@@ -61,12 +64,8 @@ type Approval struct {
 
 // DraftApproval drafts the approval of a module, after running the module to compare its results with the schema.
 func (d *Desk) DraftApproval(ctx context.Context, a Approval) (*Draft, error) {
-	switch {
-	case a.TestReport == "":
-		return nil, wrong("test-report", "--test-report FILE is missing: an approval names its test report; \"lacre "+
-			"module test --out report.json\" writes one")
-	case a.Policy == nil || a.NotifiedBody == nil:
-		return nil, wrong("", "an approval needs an endorsement policy and a notified body")
+	if err := d.completeApproval(ctx, &a); err != nil {
+		return nil, err
 	}
 	now := time.Now()
 	manufacturer, err := a.ManufacturerKey()
@@ -176,6 +175,11 @@ func (d *Desk) DraftRenewal(ctx context.Context, file string, t Terms) (*Draft, 
 	}
 	if before.NotBeforeUnix, err = wholeSeconds("from", t.Start, before.NotBeforeUnix); err != nil {
 		return nil, err
+	}
+	if t.Policy == nil && t.Require != nil {
+		if t.Policy, err = d.networkPolicy(d.ledgerIfPossible(ctx, &batch.Known{}), t.Require); err != nil {
+			return nil, err
+		}
 	}
 	return d.finishApproval(ctx, before, t, time.Now())
 }

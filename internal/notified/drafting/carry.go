@@ -24,8 +24,7 @@ import (
 //
 // Source: docs/adr/0073-a-copied-field-keeps-its-doubts.md.
 
-// EndsDoubt is the kind of the question whether new parameters are meant to end a doubt. It has no flag, and is a
-// warning in a script. [Desk.CarryDoubts] keeps the doubt instead.
+// EndsDoubt confirms that new parameters remove the cause of a doubt. [Desk.CarryDoubts] keeps the doubt instead.
 const EndsDoubt statement.Answer = "ends-doubt"
 
 // certificateLag bounds how far the time of a later block can be behind a certificate. Both have whole seconds, and the

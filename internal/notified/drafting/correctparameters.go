@@ -139,7 +139,7 @@ func (d *Desk) draftRepair(ctx context.Context, life *MeterLife, mistake Mistake
 	if err := d.askAboutNeighbours(life, r.named.Number, b); err != nil {
 		return nil, err
 	}
-	if err := d.askAboutParameters(b, known); err != nil {
+	if err := d.ask(b, known); err != nil {
 		return nil, err
 	}
 	return draft, nil

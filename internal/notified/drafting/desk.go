@@ -68,10 +68,9 @@ type Desk struct {
 	Offline *statement.Place
 	// NoCertificate is a certificate number that many meters may share, such as that of simulated meters.
 	NoCertificate string
-	// Simulated is set on a development network, where the texts that a registration omits are marked as simulated.
+	// Simulated is set on a development network. Only there do the facts about an instrument have defaults, and the
+	// texts that a registration omits are marked as simulated.
 	Simulated bool
-	// UsualPolicy is the endorsement policy that the front end fills in by default, if there is one.
-	UsualPolicy string
 	// Submitting is set if the front end submits immediately after signing, so the user needs no advice on that.
 	Submitting bool
 	// CarryDoubts keeps a doubt about a meter's parameters in force although a change on which a value depends replaces

@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/objections/timeline"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/correct"
+	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -129,7 +130,8 @@ func (d *Desk) doubtedStatements(life *MeterLife, doubt Doubt) ([]string, error)
 		return named, nil
 	}
 	if !doubt.None {
-		return append(named, d.copiesWithin(t, v, doubt.UntilUnixNano)...), nil
+		copies, err := d.copiesWithin(t, v, doubt.UntilUnixNano)
+		return append(named, copies...), err
 	}
 
 	later, kept := liftedWith(t, v)
@@ -148,20 +150,24 @@ func (d *Desk) doubtedStatements(life *MeterLife, doubt Doubt) ([]string, error)
 	return inDoubt, nil
 }
 
+// OnlyThis confirms that a doubt is not meant for the next version of the parameters, which has other values.
+const OnlyThis statement.Answer = "only-this"
+
 // copiesWithin returns the subjects of the copies of v that begin before the end of a doubt, which may be 0. It notes
-// each of them, and the first version that the doubt does not cover.
-func (d *Desk) copiesWithin(t *timeline.Timeline, v *timeline.Version, untilUnixNano int64) (subjects []string) {
+// each of them, and asks about the first version that the doubt does not cover.
+func (d *Desk) copiesWithin(t *timeline.Timeline, v *timeline.Version,
+	untilUnixNano int64) (subjects []string, _ error) {
 	until := cmp.Or(untilUnixNano, math.MaxInt64)
 	for next := t.Next(v); next != nil && next.From < until; next = t.Next(next) {
 		if !t.Copies(next) {
-			d.note("warning: the doubt does not cover statement %d, which changes the parameters from %s on; if that "+
-				"statement keeps the doubted value, doubt it too", next.Number, notation.Second(next.From))
-			break
+			return subjects, d.User.Ask([]statement.Question{{Answer: OnlyThis, Text: fmt.Sprintf(
+				"the doubt does not cover statement %d, which changes the parameters from %s on; if that "+
+					"statement keeps the doubted value, doubt it too", next.Number, notation.Second(next.From))}})
 		}
 		d.note("the doubt also covers statement %d, which copies the values of statement %d", next.Number, v.Number)
 		subjects = append(subjects, next.Subject())
 	}
-	return subjects
+	return subjects, nil
 }
 
 // liftedWith returns the later versions whose doubts end together with those about v. kept is the first version that

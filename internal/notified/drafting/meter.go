@@ -188,7 +188,7 @@ type Batch struct {
 // tableDrafting connects the drafting of a table to a ledger.
 func (d *Desk) tableDrafting(ctx context.Context, t Batch, ledger *follower.Snapshot) (*batch.Drafting, error) {
 	table := &batch.Drafting{Change: t.Change, Now: time.Now().Truncate(time.Millisecond), Keys: t.Keys,
-		ForAll: t.ForAll, Ignore: t.Ignore, StationKeys: t.StationKeys}
+		ForAll: t.ForAll, Ignore: t.Ignore, StationKeys: t.StationKeys, Simulated: d.Simulated}
 	err := d.Network.Approver(ctx, func(ctx context.Context, client approvalv1.ApprovalServiceClient) (err error) {
 		table.Modules, err = typeapproval.Modules(ctx, client, table.Now)
 		return err
@@ -273,7 +273,7 @@ func (d *Desk) DraftBatch(ctx context.Context, t Batch) (*Draft, error) {
 		return nil, err
 	}
 	d.show(ctx, b, ledger, fmt.Sprintf("%s\ndigest of all %d statements  %s", list, len(b), draft.Digest))
-	if err := d.askDrafter(b, known, table.Unstated()); err != nil {
+	if err := d.ask(b, known); err != nil {
 		return nil, err
 	}
 	return draft, nil

@@ -71,7 +71,7 @@ func (d *Desk) DraftParameters(ctx context.Context, p Parameters) (*Draft, error
 	}
 	d.note("meter %s: version %d of the parameters, for measurements from %s on", p.Meter, m.GetVersion(),
 		notation.Second(m.GetEffectiveAtUnixNano()))
-	if err := d.askAboutParameters(batch.Batch{envelopeOf(m)}, known); err != nil {
+	if err := d.ask(batch.Batch{envelopeOf(m)}, known); err != nil {
 		return nil, err
 	}
 	messages, err := d.carryDoubts(ctx, l.Snapshot, []proto.Message{m}, nil)
@@ -112,7 +112,9 @@ func (p Parameters) applyTo(ledger *follower.Snapshot,
 		m.Algorithm = module.Bytes()
 		replace(&m.SampleRateMillihertz, p.SampleRateMillihertz)
 		replace(&m.Seal, p.Seal)
-		replace(&m.NationalTable, p.NationalTable)
+		if p.NationalTable != nil {
+			m.NationalTable = statement.TableID(*p.NationalTable)
+		}
 		replace(&m.Site.Name, p.Site)
 		replace(&m.Site.Lane, p.Lane)
 		replace(&m.Site.LatitudeE7, p.LatitudeE7)

@@ -25,10 +25,6 @@ import (
 
 // This file finds the likely mistakes in statements, whichever front end drafted them.
 
-// OddDelay confirms a new channel delay that is longer than the meter's sample period allows. Such a delay is usually
-// in the wrong unit and then biases every value, but slow filters can cause it too.
-const OddDelay statement.Answer = "odd-delay"
-
 // NotBilled states that no customer is billed by a meter, so that a canary test cannot reach a bill.
 const NotBilled statement.Answer = "not-billed"
 
@@ -50,75 +46,64 @@ func (d *Desk) questions(b batch.Batch, known *batch.Known) ([]statement.Questio
 	return append(questions, aboutTables...), err
 }
 
-// ask asks about the likely mistakes in statements.
-func (d *Desk) ask(b batch.Batch, known *batch.Known) error {
+// ask asks the given questions and those about the likely mistakes in statements, each only once.
+func (d *Desk) ask(b batch.Batch, known *batch.Known, first ...statement.Question) error {
 	questions, err := d.questions(b, known)
 	if err != nil {
 		return err
 	}
-	return d.User.Ask(questions)
+	return d.User.Ask(distinct(slices.Concat(first, questions)))
 }
 
-// drafterQuestions is like questions, but a delay that the statements introduce needs the answer OddDelay.
-func (d *Desk) drafterQuestions(b batch.Batch, known *batch.Known) ([]statement.Question, error) {
-	questions, err := d.questions(b, known)
-	if err != nil {
-		return nil, err
-	}
-	settings, err := settingsIn(b, known.Ledger)
-	if err != nil {
-		return nil, err
-	}
-
-	newDelays := make(map[statement.Question]bool)
-	for _, s := range settings {
-		text := timingWarning(s.Setting)
-		if text != "" && !slices.ContainsFunc(s.earlier, func(e ranges.Setting) bool { return timingWarning(e) == text }) {
-			newDelays[s.question(text)] = true
-		}
-	}
-	for i, q := range questions {
-		if newDelays[q] {
-			questions[i].Answer = OddDelay
-		}
-	}
-	return questions, nil
+func distinct(questions []statement.Question) []statement.Question {
+	seen := make(map[statement.Question]bool)
+	return slices.DeleteFunc(questions, func(q statement.Question) bool {
+		repeated := seen[q]
+		seen[q] = true
+		return repeated
+	})
 }
 
-// askDrafter asks the drafterQuestions, after those about the parameters that the drafter did not state.
-func (d *Desk) askDrafter(b batch.Batch, known *batch.Known, unstated []statement.Question) error {
-	questions, err := d.drafterQuestions(b, known)
+// AskingOnce calls f with a copy of the desk that keeps its questions, and then asks them all together. f must not
+// sign, write or submit anything.
+func (d *Desk) AskingOnce[T any](f func(*Desk) (T, error)) (T, error) {
+	var none T
+	user := &gatherer{User: d.User, unattended: !d.attended()}
+	gathering := *d
+	gathering.User = user
+	result, err := f(&gathering)
+	gathering.User = d.User // the result may keep the desk
 	if err != nil {
-		return err
+		return none, err
 	}
-	return d.User.Ask(append(unstated, questions...))
+	if err := d.User.Ask(distinct(user.questions)); err != nil {
+		return none, err
+	}
+	return result, nil
 }
 
-// askAboutParameters is askDrafter for the new versions of one meter's parameters. It asks each question once. Their
-// commands have no flag for odd dates, so a script gets a warning, and the signer confirms the date.
-func (d *Desk) askAboutParameters(b batch.Batch, known *batch.Known) error {
-	all, err := d.drafterQuestions(b, known)
-	if err != nil {
-		return err
-	}
-	var questions []statement.Question
-	for _, q := range all {
-		if q.Answer == statement.OddDates {
-			q.Answer = statement.OddNumbers
-		}
-		if !slices.Contains(questions, q) {
-			questions = append(questions, q)
-		}
-	}
-	return d.User.Ask(questions)
+// A gatherer is a User that keeps the questions for later.
+type gatherer struct {
+	User
+	unattended bool
+	questions  []statement.Question
 }
+
+// Ask implements User.
+func (g *gatherer) Ask(questions []statement.Question) error {
+	g.questions = append(g.questions, questions...)
+	return nil
+}
+
+// Unattended reports whether a script uses the desk.
+func (g *gatherer) Unattended() bool { return g.unattended }
 
 // AskAboutControls asks about each text of the statements that contains a control character. The ledger accepts such a
 // text, but it is usually pasted by mistake, and cannot be removed.
 func AskAboutControls[Statement any](user User, statements ...Statement) error {
 	var questions []statement.Question
 	for _, text := range escape.WithControls(statements) {
-		questions = append(questions, statement.Question{Answer: statement.OddNumbers, Text: fmt.Sprintf(
+		questions = append(questions, statement.Question{Answer: statement.OddText, Text: fmt.Sprintf(
 			"should the text %q contain a line break or another control character?", text)})
 	}
 	if len(questions) == 0 {
@@ -131,11 +116,10 @@ func AskAboutControls[Statement any](user User, statements ...Statement) error {
 type meterSetting struct {
 	ranges.Setting
 	meter, table string
-	earlier      []ranges.Setting // the meter's versions on the ledger
 }
 
 func (s *meterSetting) question(text string) statement.Question {
-	return statement.Question{Answer: statement.OddNumbers, About: record.SubjectMeter(s.meter), Text: text}
+	return statement.Question{Answer: statement.OddTable, About: record.SubjectMeter(s.meter), Text: text}
 }
 
 // settingsIn returns the settings in statements. It omits new parameters if the ledger is nil or lacks their meter.
@@ -145,48 +129,32 @@ func settingsIn(b batch.Batch, ledger state.View) (settings []meterSetting, _ er
 	for _, m := range b.Messages() {
 		if r, ok := m.(*recordv1.MeterRegistration); ok {
 			settings = append(settings, meterSetting{ranges.Stated(r, r.GetChannels()), r.GetMeterId(),
-				r.GetNationalTable(), nil})
+				r.GetNationalTable()})
 		}
 		if p, ok := m.(*recordv1.MeterParameters); ok && ledger != nil {
-			earlier, err := recordedSettings(ledger, p.GetMeterId())
+			channels, err := registeredChannels(ledger, p.GetMeterId())
 			if err != nil {
 				return nil, fmt.Errorf("read the parameters of meter %s: %w", p.GetMeterId(), err)
 			}
-			if len(earlier) > 0 {
-				settings = append(settings, meterSetting{ranges.Stated(p, earlier[0].Channels), p.GetMeterId(),
-					p.GetNationalTable(), earlier})
+			if channels > 0 {
+				settings = append(settings, meterSetting{ranges.Stated(p, channels), p.GetMeterId(), p.GetNationalTable()})
 			}
 		}
 	}
 	return settings, nil
 }
 
-// recordedSettings returns the setting of each version of a meter's parameters, or nil if it is not registered.
-func recordedSettings(ledger state.View, id string) (settings []ranges.Setting, _ error) {
+// registeredChannels returns a meter's number of channels, or 0 if it is not registered.
+func registeredChannels(ledger state.View, id string) (uint32, error) {
 	meter, err := state.GetMeter(ledger, id)
 	if err != nil || meter == nil {
-		return nil, err
+		return 0, err
 	}
-	starts := []int64{0} // of the registration
-	for _, v := range meter.GetParameters() {
-		starts = append(starts, v.GetFromUnixNano())
+	registered, err := state.ParametersAt(meter, 0)
+	if err != nil {
+		return 0, err
 	}
-	for _, at := range starts {
-		p, err := state.ParametersAt(meter, at)
-		if err != nil {
-			return nil, err
-		}
-		settings = append(settings, ranges.Recorded(p))
-	}
-	return settings, nil
-}
-
-func timingWarning(s ranges.Setting) string {
-	_, module := instrument.ByModule(s.Module)
-	if module == nil || module.TimingWarning == nil || len(s.Parameters) != len(module.Parameters) {
-		return ""
-	}
-	return module.TimingWarning(s.Parameters, int(s.Channels), s.SampleRateMillihertz)
+	return registered.Channels, nil
 }
 
 // tableQuestions asks about each national table that would give a meter no considered value. A question that applies

@@ -19,6 +19,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/review/ranges"
 	"github.com/lacre-metrology/lacre/operate/batch"
+	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 )
@@ -29,11 +30,11 @@ type Registration struct {
 	Meter              statement.Meter
 	Module             string            // name or digest of an approved module; empty for the usual one
 	Parameters         map[string]string // of the module, with their units
-	SpacingMillimetres int64             // for a module with that parameter, unless Parameters has it
+	SpacingMillimetres int64             // if it is given, Parameters must not have it
 	Certificate        Certificate       // valid from now, unless it has a beginning
 	ValidDays          int               // used if Certificate has no end
-	// Given reports whether the user entered a field, by its flag's name. The others get the instrument's typical
-	// values, or a warning.
+	// Given reports whether the user entered a field, by its flag's name. It must have entered those of
+	// [statement.FactsOf].
 	Given func(field string) bool
 	// Immediate is set if the caller signs and submits at once. The ledger then does the checks, and the draft has
 	// no notes.
@@ -65,18 +66,16 @@ func (d *Desk) DraftRegistration(ctx context.Context, r Registration) (*Draft, e
 	d.show(ctx, batch.Batch{e}, nil, strings.TrimSuffix(text, "\n"))
 
 	known := d.listed(ctx, m)
-	first := statement.Unstated(&module.Schema, r.Parameters)
+	var questions []statement.Question
 	ledger := d.ledgerIfPossible(ctx, known)
 	if ledger != nil {
 		known.Ledger = ledger
 	} else if m.GetNationalTable() != "" {
-		questions, err := d.tableByApprover(ctx, m.GetNationalTable())
-		if err != nil {
+		if questions, err = d.tableByApprover(ctx, m.GetNationalTable()); err != nil {
 			return nil, err
 		}
-		first = append(first, questions...)
 	}
-	if err := d.askDrafter(batch.Batch{e}, known, first); err != nil {
+	if err := d.ask(batch.Batch{e}, known, questions...); err != nil {
 		return nil, err
 	}
 
@@ -107,7 +106,7 @@ func (d *Desk) tableByApprover(ctx context.Context, id string) ([]statement.Ques
 		return nil, fmt.Errorf("look up the national table %s: %w", id, err)
 	}
 	if place.Sequence == 1 {
-		return []statement.Question{{Answer: statement.OddNumbers, Text: missingTable(id, nil)}}, nil
+		return []statement.Question{{Answer: statement.OddTable, Text: missingTable(id, nil)}}, nil
 	}
 	d.note("not checked whether the national table %s matches the module; \"lacre table list\" shows what it is "+
 		"about", id)
@@ -145,15 +144,15 @@ func (d *Desk) registration(ctx context.Context,
 		return nil, module, wrong("module", "--module: %w", err)
 	}
 
-	warnings := d.fillDefaults(&m, &module.Schema, r.given)
+	values, err := r.values(&module.Schema, d.Simulated)
+	if err != nil {
+		return nil, module, err
+	}
+	m.NationalTable = statement.TableID(m.NationalTable)
+	warnings := d.fillDefaults(&m, &module.Schema, r.Given)
 	if d.Simulated && r.Certificate.FromUnixNano == 0 && slices.ContainsFunc(module.Schema.Values, isTime) {
 		m.Verification.ValidFromUnixNano = time.Unix(schema.Earliest, 0).UnixNano() // simulated periods are in the past
 	}
-	values := map[string]string{}
-	if hasSpacing(&module.Schema) && (onRoad(&module.Schema) || r.Given("spacing")) {
-		values[statement.Spacing] = fmt.Sprintf("%d mm", r.SpacingMillimetres)
-	}
-	maps.Copy(values, r.Parameters)
 	m.Module = module.Digest
 	if m.Parameters, err = statement.Parameters(&module.Schema, values, nil); err != nil {
 		return nil, module, wrong("parameter", "--parameter: %w", err)
@@ -170,9 +169,55 @@ func (d *Desk) registration(ctx context.Context,
 	return draft, module, nil
 }
 
-// given is like Given, but also counts a spacing that is among the parameters.
-func (r *Registration) given(field string) bool {
-	return r.Given(field) || field == "spacing" && r.Parameters[statement.Spacing] != ""
+// values returns the module's parameters that the user stated. It fails if a fact about the meter is missing.
+func (r *Registration) values(schema *approval.Schema, simulated bool) (map[string]string, error) {
+	values := make(map[string]string)
+	maps.Copy(values, r.Parameters)
+	_, hasNamedSpacing := values[statement.Spacing]
+	switch {
+	case r.Given("spacing") && !hasSpacing(schema):
+		return nil, wrong("spacing", "the module has no parameter %s: leave --spacing out", statement.Spacing)
+	case r.Given("spacing") && hasNamedSpacing:
+		return nil, wrong("spacing", "give --spacing or --parameter %s, not both", statement.Spacing)
+	case r.Given("spacing"):
+		values[statement.Spacing] = fmt.Sprintf("%d mm", r.SpacingMillimetres)
+	case simulated && !hasNamedSpacing && hasSpacing(schema) && onRoad(schema):
+		values[statement.Spacing] = fmt.Sprintf("%d mm", netdir.SpacingMillimetres)
+	}
+
+	facts := statement.FactsOf(schema, simulated)
+	var missing []string
+	for _, field := range slices.DeleteFunc(facts.Fields, r.Given) {
+		missing = append(missing, factFlags[field])
+	}
+	for _, f := range facts.Parameters {
+		if _, stated := values[f.Name]; !stated {
+			missing = append(missing, parameterFlag(schema, f))
+		}
+	}
+	if len(missing) > 0 {
+		return nil, wrong("", "these facts about the meter decide its values and have no default, so give %s",
+			strings.Join(missing, ", "))
+	}
+	return values, nil
+}
+
+// factFlags shows how to state each field of [statement.Facts].
+var factFlags = map[string]string{
+	"rate":     "--rate HZ",
+	"channels": "--channels N",
+	"table":    "--table ID or --table " + statement.NoTable,
+}
+
+// parameterFlag shows how to state a parameter.
+func parameterFlag(schema *approval.Schema, f approval.Field) string {
+	switch {
+	case f.Name == statement.Spacing && onRoad(schema):
+		return "--spacing MM"
+	case f.Unit == "1" || f.Unit == "":
+		return "--parameter " + f.Name + "=N"
+	}
+	return fmt.Sprintf(`--parameter "%s=N %s"`, f.Name, f.Unit)
 }
 
 func isTime(f approval.Field) bool { return f.Unit == schema.UnixTime }

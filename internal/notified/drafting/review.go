@@ -214,7 +214,7 @@ func (d *Desk) examine(ctx context.Context, basis *signers.Basis, e *envelope.En
 	case o.Module != "":
 		return wrong("module", "--module is only for an approval; %s is a statement of type %s", name, e.PayloadType)
 	case e.PayloadType == record.TypeNationalTable:
-		return d.warnOfUnmeasured(basis, e.Payload)
+		return d.askIfUnmeasured(basis, e.Payload)
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/envelope"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/core/policy"
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
@@ -477,8 +478,8 @@ func (s *summariser) defaults(tree *fieldtree.Tree) {
 	} else if terms := tree.Terms; terms != nil && sequence == 1 {
 		_, builtIn := instrument.ByModule(terms.Module)
 		usual = map[string]bool{
-			"policy":     terms.Policy.String() == s.UsualPolicy,
-			"disclosure": terms.Disclosure == approval.Public,
+			"policy":     s.isUsual(terms.Policy),
+			"disclosure": builtIn != nil && terms.Disclosure == approval.Public,
 			"fuel_limit": builtIn != nil && terms.FuelLimit == builtIn.FuelLimit,
 		}
 	}
@@ -490,6 +491,12 @@ func (s *summariser) defaults(tree *fieldtree.Tree) {
 			s.usual = tally(s.usual, &effect{Phrase: Phrase{f.Name, with{"field": f.Name, "new": s.brief(f)}}})
 		}
 	}
+}
+
+// isUsual reports whether a policy is known to be the network's default.
+func (s *summariser) isUsual(p policy.Policy) bool {
+	organisations, err := s.endorsing(s.Certified)
+	return err == nil && len(organisations) > 0 && p.String() == Majority(organisations).String()
 }
 
 // usualInRegistration reports, by path, whether the fields of a registration have their defaults.

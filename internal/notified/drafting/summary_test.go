@@ -84,7 +84,7 @@ func (replica replicaOf) ListMeasurements(_ context.Context, r *ledgerv1.ListMea
 
 func newWorld(t *testing.T, meters ...string) *world {
 	w := &world{Network: statetest.New(t, statetest.Options{RecordVersion: 5}), t: t, seen: map[string]bool{}}
-	w.desk = &Desk{Network: replicaOf{w: w}, UsualPolicy: w.Policy.String()}
+	w.desk = &Desk{Network: replicaOf{w: w}}
 	w.Approve()
 	for _, id := range meters {
 		w.Register(id)
@@ -308,8 +308,9 @@ func (w *world) modules() {
 	first := w.Terms()
 	first.Module, first.Sequence, first.Predecessor = digest.Plain([]byte("other")), 1, digest.Zero
 	first.NotBeforeUnix = first.IssuedAtUnix - 3600
+	first.Policy = Majority(first.Policy.Organisations())
 	w.says(unsigned(w.t, first), "approves the software test 1.0.0", "Default values", "valid from: 2025-12-31T23:00:00Z",
-		"endorsement policy: 2 of")
+		"endorsement policy: "+first.Policy.String())
 	w.does(w.moduleStatus("suspend", hour(4)), "used by 5 meters", "(10 in all)")
 	w.does(w.moduleStatus("resume", hour(5)), "(5 in all)")
 	m := w.moduleStatus("supersede", hour(0))

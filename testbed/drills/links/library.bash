@@ -6,7 +6,7 @@
 # command also crosses the router. Nodes listen on their default ports and log to NODE.log.
 set -Eeuo pipefail
 repository=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../../..")
-. "$repository/docs/tutorials/processes.sh" # nodes, roles, quietly, soon, agree, equip
+. "$repository/docs/tutorials/processes.sh" # nodes, roles, quietly, soon, agree, equip, simulated
 ORDERING=${ORDERING:-bft}
 cd "$work"
 
@@ -114,7 +114,7 @@ found_network() {
   cp operator/{network.json,trust,genesis} founding/
   for node in "${nodes[@]}"; do start "$node"; done
   quietly lacre network wait operator
-  equip "$bin/lacre"
+  equip "$bin/lacre" --table none
   say "a $ORDERING network runs"
 }
 leader() { # leader ORGANISATION: the leading replica, as `lacre status` shows it there
@@ -131,7 +131,8 @@ start_meter() {
     [ -n "${ip[$1]:-}" ] || add_host "$1"
     if [ ! -d "$work/operator/meters/$1" ]; then
       quietly lacre meter keygen "$1" --network "$work/operator"
-      quietly lacre meter register "$1" --network "$work/operator" --key "$work/inspection.pem"
+      quietly lacre meter register "$1" --network "$work/operator" --key "$work/inspection.pem" \
+        --table none "${simulated[@]}"
     fi
     mkdir -p "$work/meters"
     cp -r "$work/founding" "$work/meters/$1"
