@@ -64,7 +64,8 @@ func TestABatchIsComparedWithFewProofs(t *testing.T) {
 		}
 		for name, flags := range map[string][]string{
 			"show":    {"--online"},
-			"sign":    {"--online", "--genesis", at("genesis"), "--key", at("key"), "--digest", b.Digest().String()},
+			"sign":    {"--online", "--genesis", at("genesis"), "--key", at("key"), "--digest", b.Digest().String(),
+				"--odd-dates"},
 			"redraft": nil,
 		} {
 			code, stdout, stderr := lacre(slices.Concat([]string{"statement", name}, where, flags)...)

@@ -101,7 +101,7 @@ func newOutage(t *testing.T, address string) *outage {
 	o.write("reference.csv", []byte("counter;reference\n1;50 km/h\n"), nil)
 	o.write("meters.csv", []byte("meter;site\ncar;km 12\n"), nil)
 	o.write("index.json", []byte(`{"format":"lacre/daily-index/v1","spans":[{"first":"2026-03-01","last":"2026-03-01"}]}`), nil)
-	must(t, "approval", "draft", "--network-id", n.NetworkID, "--manufacturer-key", n.KeyPath(devnet.Manufacturer),
+	must(t, "approval", "draft", "--network-id", n.NetworkID, "--network", n.Dir,
 		"--test-report", o.at("report"), "--unchecked-report", "--out", o.at("approval.json"))
 	e, err := statement.ReadDraft(o.at("approval.json"))
 	if err != nil {

@@ -111,8 +111,7 @@ start that is still ahead. A different module needs a new approval.`,
 	base.IgnoredWith(c, "manufacturer-public", "passphrase-file")
 	base.IgnoredWith(c, "renew", append(statements.TrialFlags(), "passphrase-file")...)
 	base.OnlyWith(c, "recording", statements.FormatFlags()...)
-	base.RareExcept(c, "module", "schema", "fuel-limit", "test-report", "manufacturer", "manufacturer-key", "public",
-		"withheld", "out", "renew", "network")
+	base.RareExcept(c, "module", "test-report", "manufacturer", "public", "withheld", "out", "renew", "network")
 	return c
 }
 

@@ -84,8 +84,7 @@ use "lacre meter status resealed" instead.`,
 		"`description` of the mistake, recorded on the ledger; at most 256 bytes")
 	k.declare(f)
 	k.Answers.Flags(f, statements.AboutParameters...)
-	base.RareExcept(c, "statement", "reason", "certificate", "from", "until", "parameter", "also", "keep", "out",
-		"network")
+	base.RareExcept(c, "statement", "reason", "certificate", "from", "until", "parameter", "also", "out", "network")
 	return c
 }
 

@@ -64,8 +64,7 @@ carries the doubt. For any other change, say whether it ends the doubt
 	p.declare(f)
 	d.Answers.Flags(f, statements.AboutParameters...)
 	d.Answers.DoubtFlags(c)
-	base.RareExcept(c, "reason", "at", "module", "rate", "parameter", "site", "seal", "table", "carry-doubts", "out",
-		"network")
+	base.RareExcept(c, "reason", "at", "module", "parameter", "site", "seal", "table", "carry-doubts", "out", "network")
 	return c
 }
 

@@ -124,8 +124,7 @@ recorded as simulated.`,
 	base.OnlyWith(c, "key", "passphrase-file")
 	base.OnlyWith(c, "public-key", "passphrase-file")
 	base.IgnoredWith(c, "draft", "json")
-	base.RareExcept(c, "key", "draft", "module", "table", "rate", "channels", "spacing", "parameter", "site", "seal",
-		"certificate", "network")
+	base.RareExcept(c, "key", "draft", "module", "table", "parameter", "site", "seal", "network")
 	return c
 }
 

@@ -56,7 +56,7 @@ func TestAnApprovalFromAReportIsShownAndThenNamesTheInstallation(t *testing.T) {
 
 	inbox := t.TempDir()
 	author := start(t, inbox)
-	author.do("choose whether it is public or withheld", "form/approve", form[:len(form)-1]...)
+	author.do("choose whether it is public or withheld", "form/approve", slices.Clone(form[:len(form)-1])...)
 	author.do(`recording "a.csv" is missing: upload`, "form/approve", form...)
 	author.do("a.csv is not the recording that was tested", "form/approve", with("recording@a.csv=1,2\n")...)
 	author.do("Recordings are checked only if", "form/approve", with(tested, "fuel-limit=5000", "schema@s.json={}")...)
