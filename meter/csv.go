@@ -12,6 +12,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/internal/formats/wav"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/platform/tabular"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -237,7 +238,8 @@ func quantised(channels []tabular.Column, lines []int, options ImportOptions) (
 		}
 		samples = append(samples, low)
 		if remarks == nil && losesResolution(channel.Values, counts, scales[c], offsets[c], chosen) {
-			remarks = []string{fmt.Sprintf("warning: scaling loses resolution: column %d is rounded to steps of %.6g%s",
+			remarks = []string{fmt.Sprintf(warn.AsStated+
+				"scaling loses resolution: column %d is rounded to steps of %.6g%s",
 				channel.Number, 1/math.Abs(scales[c]), options.wideHint())}
 		}
 	}

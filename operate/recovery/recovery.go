@@ -27,6 +27,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/reading/recoveries"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/services/ledger/datadir"
 )
@@ -197,7 +198,7 @@ func (r *Recovery) String() string {
 		plural.Phrase(len(r.Configuration.GetReplicas()), "replica continues", "replicas continue"),
 		r.Configuration.GetQuorum())
 	if len(r.Configuration.GetReplicas()) == 1 {
-		b.WriteString("warning: one replica would certify alone; check that no survivor's lock is missing\n")
+		b.WriteString(warn.Operation + "one replica would certify alone; check that no survivor's lock is missing\n")
 	}
 	return b.String()
 }

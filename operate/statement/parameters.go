@@ -39,7 +39,8 @@ func Parameters(schema *approval.Schema, given map[string]string, before []appro
 	defaults := usual(schema)
 	if before != nil {
 		_, module := instrument.For(schema.Definition())
-		defaults = slices.DeleteFunc(defaults, func(v approval.Value) bool { return !slices.Contains(module.Presets, v.Name) })
+		isFact := func(v approval.Value) bool { return !slices.Contains(module.Presets, v.Name) }
+		defaults = slices.DeleteFunc(defaults, isFact)
 	}
 	numbers := make([]int64, len(schema.Parameters))
 	var missing []approval.Field

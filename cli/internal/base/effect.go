@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 )
 
 // The keys of the flag annotations that state when a flag has no effect. Their values are the names of other flags.
@@ -74,7 +76,7 @@ func (a *App) WarnOfUnusedFlags(c *cobra.Command) {
 func (a *App) NoEffect(c *cobra.Command, when string, names ...string) {
 	for _, name := range names {
 		if c.Flags().Changed(name) {
-			a.Say("warning: --%s has no effect %s", name, when)
+			a.Say(warn.NoEffect+"--%s has no effect %s", name, when)
 		}
 	}
 }

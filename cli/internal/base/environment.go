@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/platform/shell"
 )
 
@@ -41,7 +42,7 @@ func (a *App) ApplyEnvironment(c *cobra.Command) error {
 			continue
 		}
 		if c.Flags().Changed("network") {
-			a.Say("warning: %s has no effect with --network; give --trust to use that file", variable)
+			a.Say(warn.NoEffect+"%s has no effect with --network; give --trust to use that file", variable)
 			continue
 		}
 		if err := f.Value.Set(value); err != nil {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/userfile"
@@ -168,7 +169,7 @@ func (a *App) warnIfTyped(text string, form KeyForm) {
 	if form == EvidenceKey {
 		command = "evidence key"
 	}
-	a.Say("warning: %.8s... is taken as the %s, but a key's other values look the same; to be sure, give the file "+
+	a.Say(warn.Key+"%.8s... is taken as the %s, but a key's other values look the same; to be sure, give the file "+
 		"that \"lacre %s KEY --public-out FILE\" writes", notation.Key(text), form, command)
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/settings/keyfile"
 	"github.com/lacre-metrology/lacre/internal/text/escape"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
@@ -201,7 +202,7 @@ func (a *App) NewPassphrase(path, file string) (string, error) {
 			statement.MinPassphrase)
 	}
 	if file != "" && !keyfile.IsTypeable(secret) {
-		a.Say("warning: the passphrase in %s %s; keep that file, because the key opens only with the same bytes",
+		a.Say(warn.Key+"the passphrase in %s %s; keep that file, because the key opens only with the same bytes",
 			file, keyfile.NotTypeable)
 	}
 	if file == "" {

@@ -49,7 +49,8 @@ func TestEveryTimeFlagFollowsTheZone(t *testing.T) {
 	var walk func(c *cobra.Command)
 	walk = func(c *cobra.Command) {
 		c.Flags().VisitAll(func(f *pflag.Flag) {
-			if _, ok := base.Unwatched(f).(base.Dated); kindOf(f) == notation.KindTime && (!ok || c.Flags().Lookup("zone") == nil) {
+			_, ok := base.Unwatched(f).(base.Dated)
+			if kindOf(f) == notation.KindTime && (!ok || c.Flags().Lookup("zone") == nil) {
 				t.Errorf("%s --%s ignores --zone", c.CommandPath(), f.Name)
 			}
 		})

@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/internal/intake/intervalfile"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/meter/simulate"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -207,11 +208,11 @@ func (j *journal) plan(a *base.App, file string, table *intervalfile.Table, now 
 		return nil, err
 	}
 	if j.end != 0 && rows[0].StartMinute > j.end {
-		a.Say("warning: %s continues at %s, but the previous interval ended at %s; a bill lists the gap", file,
+		a.Say(warn.Gap+"%s continues at %s, but the previous interval ended at %s; a bill lists the gap", file,
 			notation.Time(rows[0].Start()), minuteText(j.end))
 	}
 	if table.HasEnergies && j.parameters[interval.ParameterCorrection] != 0 {
-		a.Say("warning: the module applies the meter's correction of %d ppm to the energies in %s",
+		a.Say(warn.AsStated+"the module applies the meter's correction of %d ppm to the energies in %s",
 			j.parameters[interval.ParameterCorrection], file)
 	}
 	if old := len(table.Rows) - len(rows); old > 0 {
@@ -232,12 +233,12 @@ func (j *journal) plan(a *base.App, file string, table *intervalfile.Table, now 
 		case !table.HasRegisters:
 			s.Registers = j.last
 		case joins && s.Registers != before:
-			a.Say("warning: %s has the registers (import, export) %d at %s, but the sample that ends there has %d; a bill "+
+			a.Say(warn.Gap+"%s has the registers (import, export) %d at %s, but the sample that ends there has %d; a bill "+
 				"lists the mismatch", file, s.Registers, notation.Time(s.Start()), before)
 		}
 		e := j.entryOf(&s, now)
 		if e.Unfinished {
-			a.Say("warning: the last interval of %s has not ended; a bill counts it as measured only until now", file)
+			a.Say(warn.Gap+"the last interval of %s has not ended; a bill counts it as measured only until now", file)
 		}
 		j.add(e)
 		samples, rows = append(samples, s), rows[n:]
@@ -303,7 +304,7 @@ func (j *journal) newRows(a *base.App, file string, table *intervalfile.Table, n
 		if table.HasRegisters {
 			outcome = "are signed now; a bill counts equal copies once, and lists any that differ"
 		}
-		a.Say("warning: an earlier release signed intervals until %s and kept no counts to compare with: the %d in %s "+
+		a.Say(warn.Gap+"an earlier release signed intervals until %s and kept no counts to compare with: the %d in %s "+
 			"before that time %s", minuteText(j.unknown), unknown, file, outcome)
 	}
 	return rows, nil
@@ -318,7 +319,7 @@ func (j *journal) before(a *base.App, n int, now time.Time) [][]int16 {
 		return nil
 	}
 	if (now.Unix()/60-int64(j.end))/int64(j.minutes)/interval.MaxIntervals < int64(n) {
-		a.Say("warning: the simulated intervals end now, and overlap those that are already signed until %s; a bill "+
+		a.Say(warn.Gap+"the simulated intervals end now, and overlap those that are already signed until %s; a bill "+
 			"lists the copies that differ", minuteText(j.end))
 		return nil
 	}

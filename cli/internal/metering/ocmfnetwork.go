@@ -24,6 +24,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/intake/importer"
 	"github.com/lacre-metrology/lacre/internal/system/portable"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/operate/netdir"
@@ -170,7 +171,7 @@ func (n *stationNetwork) Open(ctx context.Context, s *importer.Station) (*meter.
 	return m.openAs(ctx, dir, s.Registration, meter.Config{EvidenceKey: n.evidenceKey, OnAlarm: func(a meter.Alarm) {
 		// evidence was refused; a refused sample is listed with its records instead
 		if a.Kind == meter.AlarmRefused && a.Counter == 0 {
-			n.warn("warning: meter %s: %v", s.ID, a.Err)
+			n.warn(warn.Operation+"meter %s: %v", s.ID, a.Err)
 		}
 	}})
 }

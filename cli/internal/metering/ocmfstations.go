@@ -15,6 +15,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	"github.com/lacre-metrology/lacre/internal/intake/importer"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/register"
 	"github.com/lacre-metrology/lacre/operate/statement"
 )
@@ -58,7 +59,7 @@ func runOCMFStations(ctx context.Context, a *base.App, t *base.Target, paths []s
 	}
 	taken := map[string]bool{}
 	survey := importer.Survey{Stdin: a.In, Skip: []string{home}, Taken: func(id string) bool { return taken[id] },
-		Network: n, Warn: func(format string, args ...any) { a.Say("warning: "+format, args...) }}
+		Network: n, Warn: func(format string, args ...any) { a.Say(warn.Key+format, args...) }}
 	err = t.History().Replica(ctx, func(ctx context.Context, client ledgerv1.LedgerServiceClient) error {
 		listed, _, err := register.Listed(ctx, client, time.Now())
 		schemas := map[digest.Digest]*approval.Schema{}

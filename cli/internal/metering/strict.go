@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/meter"
 )
 
@@ -98,7 +99,7 @@ func (m *MeterFlags) judgeDelivery(ctx context.Context, a *base.App, id string, 
 		return runErr
 	}
 	if runErr != nil { // it concerns something else, such as the samples of an earlier run
-		a.Say("warning: %v", runErr)
+		a.Say(warn.Operation+"%v", runErr)
 	}
 	if m.Canaries {
 		return nil

@@ -24,6 +24,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/text/walltime"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/nationaltable"
 	"github.com/lacre-metrology/lacre/platform/shell"
@@ -247,7 +248,7 @@ func (m *meterCompare) present(a *base.App, report *comparison.Report) error {
 			return // the summary has the warnings
 		}
 		for _, warning := range report.Warnings {
-			a.Say("warning: %s", warning)
+			a.Say(warn.AsStated+"%s", warning)
 		}
 	}()
 	if m.certificate != "" && report.OfMeter(comparison.Pass) {
@@ -404,7 +405,7 @@ func withReport(a *base.App, certificate, file, meter string) (string, error) {
 		return "", fmt.Errorf("%s: %w", file, err)
 	}
 	if warning != "" {
-		a.Say("warning: %s: %s", file, warning)
+		a.Say(warn.NotChecked+"%s: %s", file, warning)
 	}
 	if certificate, err = record.WithReport(certificate, digest.Plain(report)); err != nil {
 		return "", base.Usage("--report: %w", err)

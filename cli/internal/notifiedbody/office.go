@@ -22,6 +22,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/notified/enrolling"
 	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/usererr"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/internal/view"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -120,7 +121,8 @@ func (o *officeRun) config(a *base.App) (c office.Config, err error) {
 	c = office.Config{Desk: *o.Desk(nil), Name: network.Name, Inbox: cmp.Or(o.inbox, filepath.Join(network.Dir, "inbox")),
 		MeterKeys: meters.keys, Drafted: meters.tellMeters, AnyUser: o.anyUser}
 	c.Refused = func(err error) {
-		a.Say("warning: refused a connection: %v\nIf that was your browser, run it as the same user as the office, or "+
+		a.Say(warn.Operation+
+			"refused a connection: %v\nIf that was your browser, run it as the same user as the office, or "+
 			"see --any-user. Further refusals are not shown.", err)
 	}
 	if c.Examiner, err = o.chips.Challenger(); err != nil {

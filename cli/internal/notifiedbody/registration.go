@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/record"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/identity"
@@ -77,9 +78,9 @@ func (r *registration) checkTLSKey(a *base.App, dir string, m statement.Meter) e
 		return base.Usage("--tls-spki is the digest of the meter's signing key, not of its TLS key: give the digest "+
 			"that \"lacre key show %s\" prints on the meter, or use --enrolment", meter.TLSKeyFile)
 	case !isLocal && local != nil:
-		a.Say("warning: --tls-spki is not the digest of %s, so the meter cannot connect with that file", path)
+		a.Say(warn.Refusal+"--tls-spki is not the digest of %s, so the meter cannot connect with that file", path)
 	case r.public != "" && r.tls == "":
-		a.Say("warning: --public-key is given without --tls-spki, so the meter must connect with %s", path)
+		a.Say(warn.Refusal+"--public-key is given without --tls-spki, so the meter must connect with %s", path)
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/review/dropfolder"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -176,7 +177,7 @@ func (o *Office) openInbox(r *request) error {
 			return err
 		}
 		if err != nil {
-			r.Note(fmt.Sprintf("warning: the signatures in %s were left out: %v", dropfolder.ShortName(f.Path), err))
+			r.Note(fmt.Sprintf(warn.Operation+"the signatures in %s were left out: %v", dropfolder.ShortName(f.Path), err))
 		} else if merged, err = batch.Merge(merged, f.Batch); err != nil {
 			return err
 		}

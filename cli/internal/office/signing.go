@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/review/fingerprint"
 	"github.com/lacre-metrology/lacre/internal/text/usererr"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/operate/typetest"
@@ -279,7 +280,7 @@ func (v *review) file(s *submission, content []byte, extension string) error {
 // examiner might not be allowed to move other users' files.
 func (v *review) clear(o *Office, statements digest.Digest) {
 	if err := o.putAside(statements); err != nil {
-		v.Notes = append(slices.Clone(v.Notes), "warning: finished files stay in the inbox: "+err.Error())
+		v.Notes = append(slices.Clone(v.Notes), warn.Operation+"finished files stay in the inbox: "+err.Error())
 	}
 }
 

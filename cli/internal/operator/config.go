@@ -11,6 +11,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/text/escape"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/serviceconfig"
 	"github.com/lacre-metrology/lacre/platform/config"
 	"github.com/lacre-metrology/lacre/services/mirror"
@@ -100,7 +101,7 @@ func runValidate(a *base.App, service, file string, withFiles bool) error {
 		return err
 	}
 	if c := new(mirror.Config); service == "mirror" && config.Decode(text, c) == nil && c.Database.Warning() != "" {
-		a.Say("warning: %s", c.Database.Warning())
+		a.Say(warn.Operation+"%s", c.Database.Warning())
 	}
 	judged := judgedConfig{File: file, Service: service, Problems: problems,
 		Valid: !slices.ContainsFunc(problems, func(p serviceconfig.Problem) bool { return !p.Unchecked })}

@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/internal/system/userdir"
 	"github.com/lacre-metrology/lacre/internal/text/escape"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/keysafe"
 )
 
@@ -81,7 +82,7 @@ func warnOfMissingKeys(a *base.App, media []string) {
 			} {
 				name := filepath.Join(key.dir, strings.TrimSuffix(member, ".member")+".pem")
 				if _, err := os.Stat(filepath.Join(medium, name)); err != nil {
-					a.Say("warning: %s has no %s copy %s to it from an earlier medium", medium, key.lacks, name)
+					a.Say(warn.Key+"%s has no %s copy %s to it from an earlier medium", medium, key.lacks, name)
 				}
 			}
 		}

@@ -24,6 +24,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/services/ledger/backup"
@@ -180,7 +181,7 @@ func recordOutcome(a *base.App, dir string, failure *lastbackup.Failure) {
 			err = lastbackup.RecordFailure(nodeDir, *failure)
 		}
 		if err != nil {
-			a.Say(`warning: "lacre status" will not show the outcome of this backup: %v`, err)
+			a.Say(warn.Operation+`"lacre status" will not show the outcome of this backup: %v`, err)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/review/configdiff"
 	"github.com/lacre-metrology/lacre/internal/text/escape"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/health"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -27,7 +28,7 @@ func warnOfLoss(a *base.App, causes []health.Cause, err error) {
 		a.Say("not checked whether the network can measure after this change: %v", err)
 	}
 	for _, c := range causes {
-		a.Say("warning: %s", escape.Block(c.Warning()))
+		a.Say(warn.Operation+"%s", escape.Block(c.Warning()))
 	}
 }
 
@@ -37,7 +38,8 @@ func warnOfGapLimit(a *base.App, limit uint32) {
 	if limit >= safe {
 		return
 	}
-	a.Say("warning: max-missing-ranges is %d, so a late backlog can lose samples: they overtake each other, and the "+
+	a.Say(warn.Operation+
+		"max-missing-ranges is %d, so a late backlog can lose samples: they overtake each other, and the "+
 		"ledger permanently gives up a late gap beyond this limit; draft again with %d or more", limit, safe)
 }
 
@@ -108,7 +110,8 @@ func (d *changeDraft) warnOfBodies(ctx context.Context, a *base.App, before, nex
 	if next.Message.GetRecordVersion() < state.ResponsibleSince || has == 1 && (raises || len(had) == 1) {
 		return
 	} else if raises && len(had) > 1 {
-		a.Say("warning: with several notified bodies, any of them can still decide about the existing meters, modules " +
+		a.Say(warn.Operation +
+			"with several notified bodies, any of them can still decide about the existing meters, modules " +
 			"and tables; each should run \"lacre responsibility claim\" as soon as this change is recorded")
 		return
 	}
@@ -124,7 +127,8 @@ func (d *changeDraft) warnOfBodies(ctx context.Context, a *base.App, before, nex
 			}
 		}
 		if count != "0" {
-			a.Say("warning: %s stays responsible for its meters, modules and tables (%s), so no body can decide about "+
+			a.Say(warn.Operation+
+				"%s stays responsible for its meters, modules and tables (%s), so no body can decide about "+
 				"them until \"lacre responsibility transfer body/%[1]s --to BODY\"", id, count)
 		}
 	}

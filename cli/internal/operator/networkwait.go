@@ -17,6 +17,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/system/sleep"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/netdir"
 	"github.com/lacre-metrology/lacre/platform/rpcserver"
@@ -94,7 +95,7 @@ func partialReplicas(ctx context.Context, a *base.App, n *netdir.Network, ids []
 			continue
 		}
 		if lacks, err := lacksHistory(ctx, n, r.ID); err != nil {
-			a.Say("warning: could not ask %s whether it is a full copy: %v", r.ID, err)
+			a.Say(warn.Operation+"could not ask %s whether it is a full copy: %v", r.ID, err)
 		} else if lacks {
 			partial = append(partial, r.ID)
 		}
@@ -201,7 +202,7 @@ func (w *addressWatch) update(ctx context.Context) {
 // warnOnce prints the remedy during the wait, whose timeout may be long.
 func (w *addressWatch) warnOnce() {
 	if len(w.missing) > 0 && !w.warned {
-		w.app.Say("warning: %s; %s", w.describe(), syncAdvice(w.dir))
+		w.app.Say(warn.Operation+"%s; %s", w.describe(), syncAdvice(w.dir))
 		w.warned = true
 	}
 }

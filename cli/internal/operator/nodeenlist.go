@@ -21,6 +21,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/node/election"
 	"github.com/lacre-metrology/lacre/internal/notified/drafting"
 	"github.com/lacre-metrology/lacre/internal/text/escape"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -68,7 +69,7 @@ func enlist(ctx context.Context, user operatorUser, dir string, root crypto.Sign
 	for _, id := range replaced {
 		old := ledgerNode(ctx, t, id)
 		if old.ID == "" {
-			a.Say("warning: %s was not revoked, because no replica showed its registration; run \"lacre node revoke "+
+			a.Say(warn.Operation+"%s was not revoked, because no replica showed its registration; run \"lacre node revoke "+
 				"%[1]s\" unless it has ended", id)
 			continue
 		}
@@ -93,7 +94,7 @@ func enlist(ctx context.Context, user operatorUser, dir string, root crypto.Sign
 			err = signAndSubmit(ctx, a, t, &recordv1.NodeRevocation{Header: header, NodeId: id, Reason: "replaced"}, root)
 		}
 		if err != nil { // the new nodes work without it
-			a.Say("warning: %s was not revoked: %v; run \"lacre node revoke %[1]s\" unless it has ended", id, err)
+			a.Say(warn.Operation+"%s was not revoked: %v; run \"lacre node revoke %[1]s\" unless it has ended", id, err)
 		}
 	}
 	return nil

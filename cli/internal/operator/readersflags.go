@@ -12,6 +12,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/text/nearest"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/founding"
 )
 
@@ -44,7 +45,7 @@ func (r *readersFlags) parse(a *base.App, approved []string) (readers []founding
 				"correct, confirm it with --new-instrument", one.Instrument, meant)
 		}
 		if one.Instrument != "" && one.Audience == founding.Concerned {
-			a.Say("warning: --readers restricts only a module that is named exactly %+q; it is safer to restrict "+
+			a.Say(warn.Operation+"--readers restricts only a module that is named exactly %+q; it is safer to restrict "+
 				"all with --readers %s, and to name those that are open", one.Instrument, founding.Concerned)
 		}
 		readers = append(readers, one)

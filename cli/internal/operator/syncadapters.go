@@ -24,6 +24,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/review/dropfolder"
 	"github.com/lacre-metrology/lacre/internal/settings/lastsync"
 	"github.com/lacre-metrology/lacre/internal/text/escape"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/netdir"
@@ -76,7 +77,7 @@ func rememberAwaited(a *base.App, dir, folderPath string, lost, awaited []string
 		err = lastsync.Record(dir, lastsync.Unfinished{At: time.Now(), Folder: folder, Lost: lost, Awaited: awaited})
 	}
 	if err != nil {
-		a.Say("warning: \"lacre status\" will not know the outcome of this command: %v", err)
+		a.Say(warn.Operation+"\"lacre status\" will not know the outcome of this command: %v", err)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/review/attestation"
 	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 )
 
 // checkReports shows the reports and enrolments that are beside a file. It returns an error if an enrolment is false,
@@ -52,12 +53,12 @@ func showReports(a *base.App, file drafting.File, reports []office.Report, exami
 		}
 		enrolled[r.Meter] = true
 		if r.Warning != "" {
-			r.Findings = append(r.Findings, "warning: "+r.Warning)
+			r.Findings = append(r.Findings, warn.Key+r.Warning)
 		}
 		a.Say("enrolment %s of meter %s:\n  %s", r.Digest.Short(), r.Meter, escape.Join(r.Findings, "\n  "))
 	}
 	if missing := len(file.Batch) - len(enrolled); len(examiner.Makers) > 0 && missing > 0 {
-		a.Say("warning: no enrolment was found for %d of %s", missing, plural.Count(len(file.Batch), "statement"))
+		a.Say(warn.NotChecked+"no enrolment was found for %d of %s", missing, plural.Count(len(file.Batch), "statement"))
 	}
 	return nil
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 )
 
 // An Explanation says how one part of a file was understood.
@@ -74,7 +76,7 @@ func (r *reader) warnOfColumn(c int) {
 	col := &r.columns[c]
 	dismissed := func(cell string) bool { return col.marksEstimate(cell) && !col.clearlyMarksEstimate(cell) }
 	if col.ignored && slices.ContainsFunc(col.texts, dismissed) {
-		r.remark("warning: %s may mark estimates, but is ignored; its rows are taken as measured", r.name(c))
+		r.remark(warn.AsStated+"%s may mark estimates, but is ignored; its rows are taken as measured", r.name(c))
 	}
 }
 

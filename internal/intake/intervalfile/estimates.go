@@ -3,6 +3,8 @@ package intervalfile
 import (
 	"slices"
 	"strings"
+
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 )
 
 // A markStyle is how a column tells estimates from measurements.
@@ -142,7 +144,7 @@ func (r *reader) dropEstimates(all []*series) {
 	r.estimatedTimes = estimated
 	r.Estimates = len(estimated)
 	if r.Estimates > 0 {
-		r.remark("warning: the estimates for %d of its times are left out; send the measured values to fill the gaps",
+		r.remark(warn.Gap+"the estimates for %d of its times are left out; send the measured values to fill the gaps",
 			r.Estimates)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/core/notation"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 )
 
 // timesOf returns the times at which any series has a value, in minutes since 1970 and in ascending order.
@@ -286,7 +287,7 @@ func (r *reader) setPeriod() {
 	r.Until = time.Unix(60*r.Minutes*(last+1), 0).UTC()
 	expected := last - first + 1
 	if missing := expected - int64(len(r.Rows)); missing > 0 {
-		r.remark("warning: %d of its %d intervals have no row or lack a value; a bill lists the gaps",
+		r.remark(warn.Gap+"%d of its %d intervals have no row or lack a value; a bill lists the gaps",
 			missing, expected)
 	}
 }

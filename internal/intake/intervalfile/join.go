@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lacre-metrology/lacre/algorithms/interval"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 )
 
 // Join returns the tables that the files of one command amount to. If some have only import and others only export,
@@ -114,7 +115,7 @@ func joinParts(parts []*Table, minutes int64) (*Table, error) {
 			return nil, err
 		}
 		if len(lone) > 0 {
-			joined.Remarks = append(joined.Remarks, fmt.Sprintf("warning: the %s is missing for %d of the intervals "+
+			joined.Remarks = append(joined.Remarks, fmt.Sprintf(warn.Gap+"the %s is missing for %d of the intervals "+
 				"with %s, between %s and %s; they are left out until one command has both", directions[1-d], len(lone),
 				directions[d], timeOf(int64(lone[0])), timeOf(int64(lone[len(lone)-1])+minutes)))
 		}

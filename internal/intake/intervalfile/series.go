@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/algorithms/interval"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 )
 
 // Values of Options.Energy.
@@ -165,7 +166,7 @@ func (r *reader) fill(s *series, rows []row) (err error) {
 				r.unplaced = fmt.Sprintf("the clocks go back on %s (UTC), but the table does not have each repeated "+
 					"time exactly twice in a clear order; those rows are left out, so check --zone, export whole "+
 					"days, or give --times numbered if the hours are counted", t.instants[0].Format(time.DateOnly))
-				r.remark("warning: %s", r.unplaced)
+				r.remark(warn.Gap+"%s", r.unplaced)
 				continue
 			}
 			seen[at]++

@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	"github.com/lacre-metrology/lacre/internal/review/configdiff"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -181,7 +182,7 @@ func (r *changeRun) keysFor(inForce *signers.Basis,
 			return KeyList{}, false, err
 		}
 		if err != nil {
-			r.user.Say("warning: %v", err)
+			r.user.Say(warn.Operation+"%v", err)
 			continue
 		}
 		public, err := statement.VerifierKey(private.Public())
@@ -271,7 +272,7 @@ func PrepareChange(folder Folder, user User, dir string, inForce *signers.Basis)
 		return err
 	}
 	if n := len(shared.pendingChanges(inForce)); n > 0 {
-		user.Say("warning: the folder has other drafts (%d); only the first that is fully signed takes effect", n)
+		user.Say(warn.Operation+"the folder has other drafts (%d); only the first that is fully signed takes effect", n)
 	}
 	if own, err := openOrganisationDir(dir); err == nil { // any network directory can draft
 		return shared.publishAddresses(own)

@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/settings/lastsync"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/internal/text/usererr"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/recovery"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -276,7 +277,7 @@ func (r *recoveryRun) draftIfDue(ctx context.Context) (*proposal, error) {
 	drafted, file, err := r.draft(ctx)
 	if failure, cannotDraft := errors.AsType[*draftError](err); cannotDraft {
 		if len(r.agreedDrafts()) > 0 { // another survivor has followed the remedy
-			r.user.Say("warning: this replica cannot draft: %v", err)
+			r.user.Say(warn.Operation+"this replica cannot draft: %v", err)
 			return nil, nil
 		}
 		return nil, remedy.With(err, failure.advice())
@@ -394,7 +395,7 @@ func (r *recoveryRun) chooseAndSign(ctx context.Context) error {
 // show prints a draft, but not its digest.
 func (r *recoveryRun) show(ctx context.Context, p *proposal) error {
 	for _, id := range p.removal.LeftOut { // its keys do not sign, so nothing else shows that its lock is current
-		r.user.Say("warning: %s is left out; ask its owner whether it is stopped, and its newest block is %d",
+		r.user.Say(warn.Operation+"%s is left out; ask its owner whether it is stopped, and its newest block is %d",
 			id, p.locks[id].GetHead().GetHeight())
 	}
 	return r.desk.Display.Change(ctx, p.statement, r.before, r.folder.notesOf(p)...)
@@ -462,7 +463,7 @@ func (r *recoveryRun) finishOrAwait() error {
 
 func (r *recoveryRun) awaitDraft() {
 	for _, p := range r.currentDrafts() {
-		r.user.Say("warning: a draft in the folder has %s, but you gave %s", p.removal, r.named)
+		r.user.Say(warn.Operation+"a draft in the folder has %s, but you gave %s", p.removal, r.named)
 	}
 	if r.own == nil { // r.before may be too old to name the survivors
 		r.await("the draft of a survivor")
@@ -496,7 +497,8 @@ func (r *recoveryRun) findFinal() *finalCopy {
 		if r.isCurrent(final.proposal) {
 			return final
 		}
-		r.user.Say("warning: ignored %q: a survivor has run since that recovery was signed. If another survivor has "+
+		r.user.Say(warn.Operation+
+			"ignored %q: a survivor has run since that recovery was signed. If another survivor has "+
 			"applied it, give that survivor's %s to \"lacre recovery apply\"", file.name, signedRecoveryFile)
 	}
 	return nil

@@ -20,6 +20,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/review/configdiff"
 	"github.com/lacre-metrology/lacre/internal/system/portable"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/founding"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/durable"
@@ -236,7 +237,7 @@ func (l *localReplica) openArchive(user User) (*datadir.Archive, error) {
 	if err == nil || l.config.Cold.Store == "" {
 		return archive, err
 	}
-	user.Say("warning: drafting without cold storage: %v", err)
+	user.Say(warn.Operation+"drafting without cold storage: %v", err)
 	return datadir.OpenArchive(l.config.DataDir)
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/review/configdiff"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/signers"
 )
@@ -159,7 +160,7 @@ func (f *SharedFolder) newestLocks(inForce *state.Config, lost []string) (map[st
 		}
 		id := lock.GetNodeId()
 		if slices.Contains(lost, id) {
-			f.user.Say("warning: you name %s as lost, but the folder has a lock of it; ask its owner", id)
+			f.user.Say(warn.Operation+"you name %s as lost, but the folder has a lock of it; ask its owner", id)
 			continue
 		}
 		for i, other := range seen {
@@ -218,7 +219,7 @@ func (f *SharedFolder) newestProven(known *signers.Basis) *signers.Basis {
 		}
 	}
 	if newestDraft > known.Config.Message.GetHeader().GetSequence()+1 {
-		f.user.Say("warning: a draft in the folder does not prove who may sign it; if the drafter confirms this, " +
+		f.user.Say(warn.Operation + "a draft in the folder does not prove who may sign it; if the drafter confirms this, " +
 			`use "lacre statement sign", with --out in the folder`)
 	}
 	return known

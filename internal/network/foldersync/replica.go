@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/governance"
 	"github.com/lacre-metrology/lacre/core/notation"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/founding"
@@ -50,7 +51,7 @@ func LockReplica(user User, c replica.Config, ifOutdated string) (*envelope.Enve
 		return nil, err
 	}
 	if quiet {
-		user.Say("warning: %s has an outdated disk, as after a restore, so a recovery with this lock may drop "+
+		user.Say(warn.Operation+"%s has an outdated disk, as after a restore, so a recovery with this lock may drop "+
 			"certified blocks; %s if another replica survives with its own disk", c.NodeID, ifOutdated)
 	}
 	return lock, nil
@@ -84,7 +85,7 @@ func proofOfSigners(ctx context.Context, user User, archive *datadir.Archive) []
 		encoded, err = governance.Encode(history)
 	}
 	if err != nil || len(encoded) > batch.MaxConfigurationBytes {
-		user.Say("warning: the file lacks the network's configurations (%v); signers may need --configurations",
+		user.Say(warn.Operation+"the file lacks the network's configurations (%v); signers may need --configurations",
 			cmp.Or(err, errors.New("they are too large")))
 		return nil
 	}

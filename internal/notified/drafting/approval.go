@@ -16,6 +16,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/signature"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/notified/labtest"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/internal/toolchain/diagnose"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/signers"
@@ -265,7 +266,7 @@ func (d *Desk) warnOfPolicy(basis *signers.Basis, p policy.Policy) {
 		return
 	}
 	if strangers := typeapproval.Strangers(p, basis.Config.Message); len(strangers) > 0 {
-		d.note("warning: the network has no organisation %s, so the ledger will refuse this endorsement policy; "+
+		d.note(warn.Refusal+"the network has no organisation %s, so the ledger will refuse this endorsement policy; "+
 			"checked against %s", strings.Join(strangers, ", "), basis)
 	}
 }

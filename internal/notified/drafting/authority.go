@@ -10,6 +10,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/reason"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	"github.com/lacre-metrology/lacre/core/state"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/platform/follower"
@@ -138,7 +139,7 @@ func (d *Desk) provenBy(b batch.Batch, notes []*batch.Note) (newest *signers.Bas
 			}
 		}
 		if err != nil {
-			d.note("warning: ignoring the file's invalid proof of who may sign: %v", err)
+			d.note(warn.NotChecked+"ignoring the file's invalid proof of who may sign: %v", err)
 		}
 	}
 	if newest != nil {

@@ -17,6 +17,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/internal/objections/timeline"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/correct"
 	"github.com/lacre-metrology/lacre/operate/parameters"
@@ -134,7 +135,7 @@ func (d *Desk) draftRepair(ctx context.Context, life *MeterLife, mistake Mistake
 	d.noteDeadline(known, messages)
 	settings := r.before.Settings()
 	if last := settings[len(settings)-1]; last.From > now.UnixNano() && len(r.carriers) > 0 {
-		d.note("warning: after this correction, the scheduled statement %d can no longer be cancelled", last.Number)
+		d.note(warn.AsStated+"after this correction, the scheduled statement %d can no longer be cancelled", last.Number)
 	}
 	if err := d.askAboutNeighbours(life, r.named.Number, b); err != nil {
 		return nil, err

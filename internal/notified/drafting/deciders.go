@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/record"
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/signers"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -43,7 +44,7 @@ func (d *Desk) ledgerIfPossible(ctx context.Context, known *batch.Known) *follow
 	}
 	ledger, err := d.Network.Certified(ctx, d.NetworkID)
 	if err != nil {
-		d.note("warning: not checked whether the ledger would accept the statement: %v", err)
+		d.note(warn.NotChecked+"not checked whether the ledger would accept the statement: %v", err)
 		return nil
 	}
 	return ledger

@@ -38,7 +38,8 @@ func (d *Desk) fillDefaults(m *statement.Meter, schema *approval.Schema, given f
 		fillSimulated(m, of, given)
 		return nil
 	}
-	if flags := slices.DeleteFunc([]string{"model", "type-approval", "site", "seal", "certificate"}, given); len(flags) > 0 {
+	flags := slices.DeleteFunc([]string{"model", "type-approval", "site", "seal", "certificate"}, given)
+	if len(flags) > 0 {
 		return []string{"the registration omits --" + strings.Join(flags, ", --")}
 	}
 	return nil

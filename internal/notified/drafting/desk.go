@@ -22,6 +22,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/text/escape"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/statement"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
@@ -93,7 +94,7 @@ func (d *Desk) note(format string, args ...any) { d.User.Note(escape.Sprintf(for
 
 func (d *Desk) warn(warnings []string) {
 	for _, text := range warnings {
-		d.note("warning: %s", text)
+		d.note(warn.Omitted+"%s", text)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	"github.com/lacre-metrology/lacre/internal/objections/timeline"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/correct"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -136,7 +137,7 @@ func (d *Desk) doubtedStatements(life *MeterLife, doubt Doubt) ([]string, error)
 
 	later, kept := liftedWith(t, v)
 	if kept != nil {
-		d.note("warning: statement %d stays in doubt, because it has a separate doubt", kept.Number)
+		d.note(warn.AsStated+"statement %d stays in doubt, because it has a separate doubt", kept.Number)
 	}
 	var inDoubt []string
 	for _, lifted := range append([]*timeline.Version{v}, later...) {

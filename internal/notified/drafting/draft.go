@@ -13,6 +13,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/governance"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -93,7 +94,7 @@ func (d *Desk) configurations(ctx context.Context) []byte {
 		return err
 	})
 	if err != nil {
-		d.note("warning: the draft does not list its required signers, because no replica provided them: %v", err)
+		d.note(warn.NotChecked+"the draft does not list its required signers, because no replica provided them: %v", err)
 		return nil
 	}
 	return file
@@ -119,7 +120,8 @@ func (d *Desk) Approvals(ctx context.Context, modules []digest.Digest) (payloads
 		return err
 	})
 	if err != nil {
-		d.note("warning: the draft lacks the names of its parameters; give the signers the module's approval too: %v", err)
+		d.note(warn.NotChecked+
+			"the draft lacks the names of its parameters; give the signers the module's approval too: %v", err)
 	}
 	return payloads
 }

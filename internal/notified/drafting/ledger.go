@@ -20,6 +20,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/internal/objections/timeline"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/register"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -101,7 +102,7 @@ func (d *Desk) listed(ctx context.Context, messages ...proto.Message) *batch.Kno
 		return err
 	})
 	if err != nil {
-		d.note("warning: not compared with the other meters, because no replica lists them: %v", err)
+		d.note(warn.NotChecked+"not compared with the other meters, because no replica lists them: %v", err)
 		return &batch.Known{}
 	}
 	return known

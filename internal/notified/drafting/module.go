@@ -11,6 +11,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/receipt"
 	approvalv1 "github.com/lacre-metrology/lacre/gen/lacre/approval/v1"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/fit"
 	"github.com/lacre-metrology/lacre/operate/typeapproval"
 	"github.com/lacre-metrology/lacre/platform/follower"
@@ -87,7 +88,8 @@ func (d *Desk) demandFit(ctx context.Context, t Trial, module []byte, terms *app
 		if guessed := !t.Parameters && len(terms.Schema.Parameters) > 0; !guessed && r.Malformed() {
 			return mismatch("the module does not fit the schema: %s", Misfit(&terms.Schema))
 		}
-		d.note("warning: %s; give a recording that the module measures with --recording, --rate and --parameter", r.Detail)
+		d.note(warn.NotChecked+"%s; give a recording that the module measures with --recording, --rate and --parameter",
+			r.Detail)
 	default:
 		d.note("the module's results match the schema: %s", r.Detail)
 	}

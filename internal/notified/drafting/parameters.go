@@ -19,6 +19,7 @@ import (
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
 	"github.com/lacre-metrology/lacre/internal/review/ranges"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/parameters"
 	"github.com/lacre-metrology/lacre/operate/statement"
@@ -164,7 +165,7 @@ func checkAssumptions(ledger state.View, old *claim.Parameters, module digest.Di
 // noteValues notes the module's parameters in m by name. terms is nil if the module is not approved.
 func (d *Desk) noteValues(m *recordv1.MeterParameters, terms *approval.Approval) {
 	if terms == nil {
-		d.note("warning: module %s is not approved, so the ledger will refuse these parameters",
+		d.note(warn.Refusal+"module %s is not approved, so the ledger will refuse these parameters",
 			digest.Digest(m.GetAlgorithm()))
 		return
 	}
@@ -240,7 +241,7 @@ func (d *Desk) scheduled(ctx context.Context, ledger *follower.Snapshot, now tim
 			p.EffectiveAtUnixNano = max(first, batch.Postponed(known.Meters[p.GetMeterId()], now, 0))
 		}
 		if first > now.UnixNano() {
-			d.note("warning: meter %s has scheduled parameters, so this change follows them at %s", p.GetMeterId(),
+			d.note(warn.AsStated+"meter %s has scheduled parameters, so this change follows them at %s", p.GetMeterId(),
 				notation.Second(p.GetEffectiveAtUnixNano()))
 		}
 	}
@@ -260,7 +261,7 @@ func (d *Desk) noteDeadline(known *batch.Known, messages []proto.Message) {
 			d.note("meter %s is active: it keeps its old parameters until %s, and the new ones must be recorded before then",
 				p.GetMeterId(), notation.Second(p.GetEffectiveAtUnixNano()))
 		default:
-			d.note("warning: meter %s is active: the ledger refuses these parameters if it measures before they are "+
+			d.note(warn.Refusal+"meter %s is active: the ledger refuses these parameters if it measures before they are "+
 				"recorded; to have time to sign, draft them with --at %s or later", p.GetMeterId(), notation.Second(later))
 		}
 		return

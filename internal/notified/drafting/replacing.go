@@ -14,6 +14,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/state"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
 
@@ -43,7 +44,7 @@ func (d *Desk) checkDecision(ledger *follower.Snapshot, m proto.Message) error {
 	if err == nil || reason.Of(err) == reason.NotAuthorised || checkHorizon(ledger, start) != nil {
 		return err
 	}
-	d.note("warning: the ledger would refuse this statement now: %v", err)
+	d.note(warn.Refusal+"the ledger would refuse this statement now: %v", err)
 	return nil
 }
 

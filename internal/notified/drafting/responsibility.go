@@ -15,6 +15,7 @@ import (
 	ledgerv1 "github.com/lacre-metrology/lacre/gen/lacre/ledger/v1"
 	recordv1 "github.com/lacre-metrology/lacre/gen/lacre/record/v1"
 	statev1 "github.com/lacre-metrology/lacre/gen/lacre/state/v1"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/platform/follower"
 )
@@ -180,7 +181,7 @@ func (d *Desk) resolveSubject(ctx context.Context, ledger *follower.Snapshot,
 		return record.SubjectAlgorithm(module), err
 	case (kind == "meter" || kind == "table") && record.CheckID(id) == nil:
 		if Unpublished(ledger, typed) {
-			d.note("warning: %s has no version on the ledger; check its id", typed)
+			d.note(warn.Refusal+"%s has no version on the ledger; check its id", typed)
 		}
 		return typed, nil
 	case isGroup && !claim:
@@ -277,7 +278,7 @@ func (d *Desk) findClaimProofs(ctx context.Context, ledger *follower.Snapshot, b
 	seen := make(map[string]bool) // the subjects whose first statement has been visited
 	for chunk := range slices.Chunk(candidates, subjectsPerRequest) {
 		if len(named) == 0 && len(proofs) >= maxClaims {
-			d.note("warning: the file is full; once it is recorded, repeat this command for the remaining subjects")
+			d.note(warn.AsStated + "the file is full; once it is recorded, repeat this command for the remaining subjects")
 			break
 		}
 		visit := func(proven *recordv1.ProvenRecord) error {

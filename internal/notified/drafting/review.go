@@ -22,6 +22,7 @@ import (
 	"github.com/lacre-metrology/lacre/internal/text/escape"
 	"github.com/lacre-metrology/lacre/internal/text/plural"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/operate/batch"
 	"github.com/lacre-metrology/lacre/operate/change"
 	"github.com/lacre-metrology/lacre/operate/signedfile"
@@ -224,7 +225,8 @@ func differences(known *state.Config, m *recordv1.NetworkConfig) []string {
 	lines := []string{fmt.Sprintf("changes from configuration %d (- removed, + added):",
 		known.Message.GetHeader().GetSequence())}
 	if !bytes.Equal(m.GetHeader().GetPredecessor(), known.Digest[:]) {
-		lines = append(lines, "warning: the draft does not follow that configuration, so the list includes other changes")
+		lines = append(lines, warn.NotChecked+
+			"the draft does not follow that configuration, so the list includes other changes")
 	}
 	return append(lines, change.Difference(known.Message, m)...)
 }

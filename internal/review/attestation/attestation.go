@@ -18,6 +18,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/digest"
 	"github.com/lacre-metrology/lacre/core/signature"
 	"github.com/lacre-metrology/lacre/internal/formats/chipcert"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/meter/enrolment"
 )
 
@@ -139,10 +140,10 @@ func (r *Result) addBoot(pcrs []digest.Digest, issued, now time.Time) {
 		}
 	}
 	if len(r.Findings) == before {
-		r.add("warning: all PCRs are zero, so the meter did not measure its boot")
+		r.add(warn.Key + "all PCRs are zero, so the meter did not measure its boot")
 	}
 	if now.Sub(issued) > freshDays*24*time.Hour {
-		r.add("warning: the challenge is more than %d days old", freshDays)
+		r.add(warn.Key+"the challenge is more than %d days old", freshDays)
 	}
 }
 

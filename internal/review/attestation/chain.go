@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lacre-metrology/lacre/internal/formats/chipcert"
+	"github.com/lacre-metrology/lacre/internal/text/warn"
 )
 
 // A chain leads from a chip's certificate to a trusted maker's.
@@ -115,7 +116,7 @@ func (e Examiner) checkDates(c chain, stated, now time.Time) (warnings []string,
 	}
 	for _, certificate := range c {
 		if now.After(certificate.NotAfter) {
-			warnings = append(warnings, fmt.Sprintf("warning: %s; %s", c.describeExpiry(certificate), excuse))
+			warnings = append(warnings, fmt.Sprintf(warn.Key+"%s; %s", c.describeExpiry(certificate), excuse))
 		}
 	}
 	return warnings, nil
