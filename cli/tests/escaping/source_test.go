@@ -124,6 +124,9 @@ func forbid(function, instead string) func(ast.Node) string {
 
 // formatOf returns a concatenation as a format, in which %s stands for each operand that is not a literal.
 func formatOf(e ast.Expr) (format string, operands []ast.Expr) {
+	if kind, ok := e.(*ast.SelectorExpr); ok && types.ExprString(kind.X) == "warn" {
+		return "warning: ", nil
+	}
 	if literal, ok := e.(*ast.BasicLit); ok && literal.Kind == token.STRING {
 		text, _ := strconv.Unquote(literal.Value) // the parser has checked it
 		return text, nil
