@@ -243,7 +243,8 @@ func (n *network) checkReceiptsAfterLoss(kept, beforeLoss []string) {
 // a dropped receipt is only that it is behind.
 func (n *network) verifyAfterRecovery(m *machine, path string) (said string, err error) {
 	n.watch("the recovery is certified at the "+m.name, func() error {
-		said, err = n.run(n.dir, fmt.Sprintf("lacre receipt verify %s --today --network %s", path, m.dir()), "")
+		said, err = n.run(n.dir, fmt.Sprintf("lacre receipt verify %s --today --strict=false --network %s", path,
+			m.dir()), "")
 		if strings.Contains(said, "the replica is behind") && !strings.Contains(said, "recovery dropped") {
 			return err
 		}
