@@ -62,7 +62,7 @@ func TestWAVRecordingsFromTheTypeTestToItsRerun(t *testing.T) {
 		{"module run speed --parameter channel_spacing=2m --parameter channel_delay=5ms --recording loops.wav",
 			base.ExitRefuted, "sample period is only 1000 us"},
 		{"meter compare --module m.wasm lab" + against, base.ExitOK, "2 passed"},
-		{"module test m.wasm old --rate 10 --scale 1" + against, base.ExitOK, "a.wav are left out"},
+		{"module test m.wasm old --rate 10 --scale 1" + against, base.ExitUsage, "both WAV files and text files"},
 		{"module test m.wasm lab --rate 10" + against, base.ExitFailed, "states a rate of 20 Hz"},
 		{"module test m.wasm lab --out r.json --fuel-limit 300000000" + against, base.ExitOK,
 			"for the approval: --fuel-limit 300000000"},
