@@ -358,13 +358,13 @@ func TestAMeterWithOldMistakesCanBeChanged(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) { w.compare(t, &e, c.mistake) })
 	}
 
-	must(t, "meter", "parameters", "delayed", "--seal", "2")
-	must(t, "meter", "correct", "delayed", "--seal", "2", "--reason", "mistyped")
 	must(t, "meter", "keygen", "new")
 	table := filepath.Join(t.TempDir(), "meters.csv")
 	noError(t, os.WriteFile(table, []byte("meter;channel_delay\ndelayed;6 ms\n"), 0o600))
 	for _, args := range [][]string{
 		{"register", "new", "--parameter=channel_delay=5 ms", "--draft", filepath.Join(t.TempDir(), "draft")},
+		{"parameters", "delayed", "--seal", "2"},
+		{"correct", "delayed", "--seal", "2", "--reason", "mistyped"},
 		{"parameters", "delayed", "--parameter=channel_delay=6 ms"},
 		{"correct", "delayed", "--parameter=channel_delay=6 ms", "--reason", "mistyped"},
 		{"batch", "parameters", table},
