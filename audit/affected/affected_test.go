@@ -144,7 +144,7 @@ func TestAffectedKnowsOwners(t *testing.T) {
 	}
 	lines := strings.Split(b.String(), "\n")
 	if !strings.HasSuffix(lines[0],
-		",against,record,owner,site,module,algorithm,parameters,certificate,assessment,use,caveats") ||
+		",against,record,owner,site,module,algorithm,parameters,certificate,assessment,use,caveats,not_to_be_used") ||
 		!strings.HasSuffix(lines[5],
 			",'=a city,km 41,test 1.0.0,"+r.N.Algorithm.String()+",m-1/2,next certificate,unchallenged,certified,"+
 				"equivocationsUnproven,") ||

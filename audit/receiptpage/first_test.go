@@ -154,7 +154,7 @@ func TestTheArithmeticFollowsTheTable(t *testing.T) {
 	check(5_200, "5 km/h − 7 km/h = -2 km/h", "never below zero or above the measured value: -2 km/h → 0 km/h")
 	table.Value = "round(speed)"
 	check(100_500, "(a tie is rounded up): 100.500 km/h → 101 km/h", "7 % × 101 km/h")
-	table.Value, table.Rounding, table.Step, c.Displayed = "speed", recordv1.Rounding_ROUNDING_UP, 500, ""
+	table.Value, table.Rounding, table.Step = "speed", recordv1.Rounding_ROUNDING_UP, 500
 	table.Bands = []*recordv1.ErrorBand{{UpTo: 50_000, Absolute: 3000},
 		{UpTo: 90_000, RelativePpm: 25_000}, {Absolute: 9000}}
 	check(80_100, "Above 50 km/h and up to 90 km/h", "2.5 % × 80.1 km/h = 2.0025 km/h", "up to a multiple of 0.5 km/h")

@@ -139,7 +139,8 @@ func (u *tour) measure() {
 		time.Now().UTC().Format(time.RFC3339Nano), bodyKey)
 	u.run(send, "2500.000 mL", "INCOMPLETE")
 	u.run("meter measurements pump", "volume (L)", "2.500", "volume (mL)", "2500.000")
-	u.record("correction", "meter correct pump --statement 1 --parameter pulse_volume=12mL --reason typo --keep 2",
+	u.record("correction",
+		"meter correct pump --statement 1 --parameter pulse_volume=12mL --reason typo --keep-statement 2",
 		bodyKey)
 }
 

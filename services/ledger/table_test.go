@@ -53,7 +53,7 @@ func testS2_BundleCarriesTheTableInForceAtTheCapture(t *testing.T) {
 			t.Errorf("counter %d: version %d, want %d: %s: %s", counter, contents.Table.GetVersion(), want, step.Verdict,
 				step.Detail)
 		}
-		if s := receipt.Describe(contents.Receipt, contents).Considered; (s.Considered != "") != (want > 0) {
+		if s := receipt.Describe(contents.Receipt, contents).Considered; (s.NotToBeUsed != "") != (want > 0) {
 			t.Errorf("counter %d: %+v", counter, s)
 		}
 	}

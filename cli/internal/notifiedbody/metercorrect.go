@@ -55,7 +55,7 @@ The other flags depend on what is being corrected:
 
 Each change of parameters copies the other fields, so the statements before and
 after N may have the same wrong value. Decide about each of them: --also corrects
-it too, and --keep confirms that the value was right in its period.
+it too, and --keep-statement confirms that the value was right in its period.
 
 A report of a compromised key cannot be corrected. If a seal really was broken,
 use "lacre meter status resealed" instead.`,
@@ -75,7 +75,8 @@ use "lacre meter status resealed" instead.`,
 	f.Uint64Var(&k.order.Number, "statement", 0, "number of the wrong statement in \"lacre meter history\"")
 	f.Uint64Var(&k.order.Right, "right", 0, "number of the statement with the correct parameters")
 	f.UintSliceVar(&k.also, "also", nil, "`numbers` of the statements that have the same mistake, to correct them too")
-	f.UintSliceVar(&k.keep, "keep", nil, "`numbers` of the neighbouring statements in which the same value was right")
+	f.UintSliceVar(&k.keep, "keep-statement", nil,
+		"`numbers` of the neighbouring statements in which the same value was right")
 	f.StringVar(&k.right.Number, "certificate", "", "`number` of the correct verification certificate")
 	f.StringVar(&k.report, "report", "", reportHelp)
 	base.MomentVar(f, &k.right.FromUnixNano, "from", "first capture time that the correct certificate covers")

@@ -146,7 +146,7 @@ func (c *emptyTrial) holds(f shownField, m, before meterSetting) bool {
 	case "at":
 		return strings.HasPrefix(f.empty, "If empty, now") &&
 			change.GetEffectiveAtUnixNano() <= time.Now().UnixNano() && change.GetEffectiveAtUnixNano() > 0
-	case "also", "keep":
+	case "also", "keep-statement":
 		return strings.HasPrefix(f.empty, "If empty, you are asked") && change.GetVersion() == 2 // none is corrected too
 	case "statement":
 		return strings.HasPrefix(f.empty, "If empty, the registration") && change.GetVersion() == 2

@@ -44,7 +44,7 @@ var (
 	placement    = within("site", text("site"), text("lane"), text("seal"), text("latitude"), text("longitude"),
 		text("table"))
 	moduleSource = []field{choice("built-in", builtInModules), upload("module-file")}
-	neighbours   = []field{text("also"), text("keep")}
+	neighbours   = []field{text("also"), text("keep-statement")}
 	doubting     = []field{text("from"), text("until"), tick("none"), reason.must()}
 )
 
@@ -117,7 +117,7 @@ func oneMeter(s *submission) (string, error) {
 				s.fault(f.Name, "fault.reason")
 			}
 			add(f.Name, named)
-		case slices.Contains([]string{"statement", "also", "keep", carryDoubts.Name}, f.Name): // not a column
+		case slices.Contains([]string{"statement", "also", "keep-statement", carryDoubts.Name}, f.Name): // not a column
 		case f.Type != "file" && s.text(f.Name) != "":
 			add(s.cell(f))
 		}
@@ -209,7 +209,7 @@ func (s *submission) draftCorrected(t drafting.Batch) (string, error) {
 // correcting returns a desk with the form's decisions about the neighbours of a wrong statement.
 func (s *submission) correcting() *drafting.Desk {
 	desk := *s.desk
-	desk.Neighbours = drafting.Neighbours{Also: s.statementNumbers("also"), Keep: s.statementNumbers("keep")}
+	desk.Neighbours = drafting.Neighbours{Also: s.statementNumbers("also"), Keep: s.statementNumbers("keep-statement")}
 	desk.User = corrector{s}
 	return &desk
 }

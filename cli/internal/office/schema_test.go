@@ -110,7 +110,8 @@ func TestFormsFollowAModuleThroughAnUpgrade(t *testing.T) {
 	e.do("pulse_volume (mL)", correct+"?meter=pump&statement=1")
 	e.do("“9000” was entered for", correct, "meter=pump", "statement=1", "reason=typo", microlitres+"=9000")
 	e.do("statement 2 has the same", correct, "meter=pump", "statement=1", "reason=typo", millilitres+"=9") // in uL
-	e.recordSetting(correct, []string{"statement=1", "reason=typo", millilitres + "=9", "keep=2"}, 1, 9, 25, 80)
+	e.recordSetting(correct, []string{"statement=1", "reason=typo", millilitres + "=9", "keep-statement=2"},
+		1, 9, 25, 80)
 
 	for _, passage := range stranger.Misplaced(e.seen.String()) {
 		t.Errorf("the office says %q", passage)

@@ -69,7 +69,7 @@ func TestTheDrafterOfACorrectionDecidesAboutEachNeighbour(t *testing.T) {
 	}
 	correct("Enter 1 in “Statements with the same mistake” or in “Statements in which the value was right”")
 	correct("Enter numbers of statements", "also=first")
-	correct("this file does not correct it", "keep=1")
+	correct("this file does not correct it", "keep-statement=1")
 	e.do("Tarefas", "tasks?lang=pt-BR")
 	correct("Informe 1 em “Declarações com o mesmo erro”")
 	e.do("Tasks", "tasks?lang=en")
@@ -128,7 +128,7 @@ func TestCorrectionOfAParameterIsOneFile(t *testing.T) {
 	e.do(preselected, form, "meter=mistyped", "spacing=2500", "reason=x")
 	e.do("Choose one of the options", form, "meter=mistyped", "statement=3", "spacing=2500", "reason=x")
 	review := e.do("statement 1 has the same channel_spacing", form, "meter=mistyped", "statement=2", "spacing=2500",
-		"reason=tape", "keep=1")
+		"reason=tape", "keep-statement=1")
 	e.do("Signed", review.path, "action=sign", "key=0", "hold=on")
 
 	b, err := batch.Read(e.inboxFiles()[0])
@@ -165,7 +165,7 @@ func TestCorrectionOfAnOldStatementResumesFromTheInbox(t *testing.T) {
 	e.do(recorded, e.do("Review", "form/parameters", "meter=relaid", "spacing=2300").path, "action=sign", "key=0")
 	const form = "form/correct-parameters"
 	review := e.do("from its registration until", form, "meter=relaid", "statement=1", "lane=7", "reason=mistyped",
-		"keep=2")
+		"keep-statement=2")
 	e.do("Signed", review.path, "action=sign", "key=0", "hold=on")
 
 	b, err := batch.Read(e.inboxFiles()[0])

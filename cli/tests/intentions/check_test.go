@@ -282,7 +282,7 @@ func (e *examiner) checkReview(draft *drafting.Draft, want timeline) string {
 func (e *examiner) checkNeighbours(review string, number uint64, named fields) {
 	left := e.truth.sameMistake(number, named)
 	for _, other := range left {
-		keep := statement.Answer(fmt.Sprint("keep=", other))
+		keep := statement.Answer(fmt.Sprint("keep-statement=", other))
 		if !slices.ContainsFunc(e.asked, func(q statement.Question) bool { return q.Answer == keep }) {
 			e.TB.Fatalf("the drafter was not asked about statement %d, which has the same mistake: %v", other, e.asked)
 		}

@@ -30,7 +30,7 @@ func (d *Desk) DraftCorrection(ctx context.Context, order correct.Order, right C
 	case order.Reason == "":
 		return nil, errNoReason
 	case order.Right == 0 && len(d.Neighbours.Also)+len(d.Neighbours.Keep) > 0:
-		return nil, wrong("", "--also and --keep are only for a correction that gives the right parameters")
+		return nil, wrong("", "--also and --keep-statement are only for a correction that gives the right parameters")
 	case given && !right.complete():
 		return nil, wrong("", "a verification needs --certificate, --from and --until")
 	case given:

@@ -26,7 +26,7 @@ type Neighbours struct {
 }
 
 // keepAnswer, followed by the statement's number, answers the question about a neighbour.
-const keepAnswer = "keep="
+const keepAnswer = "keep-statement="
 
 // IsAboutNeighbour reports whether a question is one that [Neighbours] answers.
 func IsAboutNeighbour(q statement.Question) bool {
@@ -53,8 +53,8 @@ func (d *Desk) askAboutNeighbours(life *MeterLife, number uint64, b batch.Batch)
 	left := s.valuesLeft(r)
 	for _, keep := range d.Neighbours.Keep {
 		if left[keep] == nil {
-			return wrong("keep", "statement %d is not an uncorrected neighbour with the same value: remove it from "+
-				"--keep", keep)
+			return wrong("keep-statement", "statement %d is not an uncorrected neighbour with the same value: "+
+				"remove it from --keep-statement", keep)
 		}
 	}
 	var questions []statement.Question
