@@ -64,7 +64,8 @@ func table(t *testing.T, rows []*measurements.Row) []string {
 	for line := range strings.Lines(b.String()) {
 		line = strings.TrimSuffix(line, "\n")
 		cells := strings.Split(line, ",")
-		lines = append(lines, strings.Join(append(cells[:2:2], slices.Delete(cells, len(cells)-4, len(cells)-3)[4:]...), ","))
+		record := len(cells) - 5
+		lines = append(lines, strings.Join(slices.Concat(cells[:2], cells[4:record], cells[record+1:]), ","))
 	}
 	return lines
 }

@@ -137,16 +137,20 @@ func TestTheInstrumentsArithmeticIsInPortuguese(t *testing.T) {
 func TestTheArithmeticFollowsTheTable(t *testing.T) {
 	v, e := situation(t, "plain.bundle", false)
 	table := v.Contents.Table
-	check := func(measured int64, want ...string) {
+	shows := func(want ...string) {
 		t.Helper()
-		v.Receipt.Result.Values[0] = measured
-		v.Summary.Considered = receipt.Describe(v.Receipt, v.Contents).Considered
 		first, _ := textOf(t, v, e, "en")
 		for _, text := range want {
 			if !strings.Contains(first, text) {
 				t.Errorf("page 1 lacks %q:\n%s", text, first)
 			}
 		}
+	}
+	check := func(measured int64, want ...string) {
+		t.Helper()
+		v.Receipt.Result.Values[0] = measured
+		v.Summary.Considered = receipt.Describe(v.Receipt, v.Contents).Considered
+		shows(want...)
 	}
 	check(107_971, "rounded down to a multiple of 1 km/h: 107.971 km/h → 107 km/h", "Above 100 km/h, the tolerance",
 		"7 % × 107 km/h = 7.49 km/h", "107 km/h − 7.49 km/h = 99.51 km/h", "nearest multiple", "99.51 km/h → 100 km/h")
@@ -159,7 +163,7 @@ func TestTheArithmeticFollowsTheTable(t *testing.T) {
 		{UpTo: 90_000, RelativePpm: 25_000}, {Absolute: 9000}}
 	check(80_100, "Above 50 km/h and up to 90 km/h", "2.5 % × 80.1 km/h = 2.0025 km/h", "up to a multiple of 0.5 km/h")
 	table.Version++ // the file has another version than the one that was applied
-	check(80_100, "The tolerance (maximum permissible error) is: 2.0025 km/h", "rounded as the table prescribes")
+	shows("The tolerance (maximum permissible error) is: 2.0025 km/h", "rounded as the table prescribes")
 }
 
 func TestPageOneReportsWhatTheCorrectionGives(t *testing.T) {

@@ -80,7 +80,7 @@ func TestTwoMetersOfATableCannotShareAKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	d := Drafting{Change: Register, Ledger: n.Store, NetworkID: n.ID, Now: today(n), ForAll: map[string]string{
-		"rate": "1000", "channels": "2", "table": "none", "spacing": "2500", "channel_delay": "0", "certificate": "1",
+		"rate": "1000", "channels": "2", "table": "none", "spacing": "2500", "certificate": "1",
 		"from": "2026-03-01", "until": "2027-03-01"}}
 	_, err = d.Draft(table)
 	var faults FaultsError

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
@@ -230,7 +231,9 @@ func once() bool { return false }
 // receipt runs "lacre receipt". The prefix @ stands for the world's folder.
 func (w *world) receipt(line string) (code int, stdout, stderr string) {
 	var out, errs strings.Builder
-	c := receiptcmd.NewReceipt(&base.App{Out: &out, Err: &errs})
+	app := &base.App{Out: &out, Err: &errs}
+	c := receiptcmd.NewReceipt(app)
+	c.PersistentPreRunE = func(c *cobra.Command, _ []string) error { return app.ApplyEnvironment(c) }
 	args := strings.Fields(line)
 	for i := range args {
 		args[i] = strings.Replace(args[i], "@", w.dir+"/", 1)

@@ -86,7 +86,7 @@ func (c *clerk) decide(m *measurement) (status string) {
 // checkReissues compares the index, the folders, and what the case file of a reissued notice proves offline.
 func (c *clerk) checkReissues() {
 	var folders []string
-	rows := c.notices("--out @/issued --reissue", c.measurements...)
+	rows := c.noticesIn("issued", "--reissue", c.measurements)
 	for i, m := range c.measurements {
 		status := c.decide(m)
 		t := c.tickets[m]

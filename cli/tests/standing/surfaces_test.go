@@ -245,12 +245,16 @@ func (s *served) checkLists() {
 type noticeRow struct{ Status, Measured, Considered, Site string }
 
 func (s *served) notices(flags string, list ...*measurement) []noticeRow {
+	return s.noticesIn("notices", flags, list)
+}
+
+func (s *served) noticesIn(folder, flags string, list []*measurement) []noticeRow {
 	var lines []byte
 	for _, m := range list {
 		lines = fmt.Appendf(lines, "%s,%d\n", m.meter, m.counter)
 	}
-	return each[noticeRow](s, "notice %s --url https://radar.example --out @/notices %s",
-		s.write("list.csv", lines), flags)
+	return each[noticeRow](s, "notice %s --url https://radar.example --out @/%s %s",
+		s.write("list.csv", lines), folder, flags)
 }
 
 func (s *served) checkNotices() {
