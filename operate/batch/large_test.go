@@ -79,9 +79,9 @@ func TestTwoMetersOfATableCannotShareAKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := Drafting{Change: Register, Ledger: n.Store, NetworkID: n.ID, Now: today(n), ForAll: map[string]string{
-		"rate": "1000", "channels": "2", "table": "none", "spacing": "2500", "certificate": "1",
-		"from": "2026-03-01", "until": "2027-03-01"}}
+	d := Drafting{Change: Register, Ledger: n.Store, NetworkID: n.ID, Now: today(n), Simulated: true,
+		ForAll: map[string]string{"rate": "1000", "spacing": "2500", "certificate": "1", "from": "2026-03-01",
+			"until": "2027-03-01"}}
 	_, err = d.Draft(table)
 	var faults FaultsError
 	if !errors.As(err, &faults) || len(faults) != 1 || faults[0].Line != 3 ||

@@ -75,7 +75,7 @@ func twentyYears(t *testing.T) {
 	for name, content := range l.files() {
 		w.write(name, content)
 	}
-	w.expect(0, "report @bundle --trust @founding.trust --zip --out @2026.zip")
+	w.expect(0, "report @bundle --trust @founding.trust --zip --out @2026.zip"+notRecomputed)
 	renew := func(from, to string) {
 		w.write(to, w.read(from))
 		w.renew(0, l, "@"+to+" --timestamps @feeder/public")
@@ -120,7 +120,7 @@ func twentyYears(t *testing.T) {
 	w.write("broken-2029.pem", slices.Concat([]byte("until 2029-01-01\n"), w.read("all.pem")))
 	w.write("broken-2031.pem", slices.Concat([]byte("until 2031-01-01\n"), w.read("all.pem")))
 	w.write("cut.zip", w.read("2026.zip")[:1000])
-	w.expect(0, "verify @2046.zip --trust @newest.trust --authorities @all.pem --zone UTC",
+	w.expect(0, "verify @2046.zip --trust @newest.trust --authorities @all.pem --zone UTC"+notRecomputed,
 		"72 km/h", "This record existed by 1 January 2026, 06:00:01 UTC, according to RSA authority (no legal effect).")
 	for _, v := range []vector{
 		{Name: "renewed after twenty years", File: "2046.zip", Authorities: "all.pem", Signers: settled, ExistedBy: existed},
@@ -244,8 +244,8 @@ func (w *world) mixWithGenuineParts() {
 
 func (w *world) reports() {
 	const flags = " --trust @newest.trust --authorities @all.pem --retirements @retirements"
-	w.expect(0, "report @2046.zip"+flags, "This record existed by 2026-01-01", "--authorities all.pem")
-	w.expect(0, "show @2026.zip"+flags, "Not confirmed", "lacre receipt renew")
+	w.expect(0, "report @2046.zip"+flags+notRecomputed, "This record existed by 2026-01-01", "--authorities all.pem")
+	w.expect(2, "show @2026.zip"+flags, "Not confirmed", "lacre receipt renew")
 	for _, file := range []string{"2026.zip", "2041.zip", "2046.zip"} {
 		_, english, _ := w.receipt("report @" + file + flags)
 		_, portuguese, _ := w.receipt("report --lang pt-BR @" + file + flags)

@@ -328,12 +328,16 @@ func (w *world) verify(v vector) vector {
 	}
 	if got.Signers == unsettled {
 		w.expect(2, line, "Not confirmed: the keys that signed this record have been "+
-			"replaced.\nNote: Anyone who obtained the retired keys", "lacre receipt renew")
+			"replaced. There is no value to use.\nNote: Anyone who obtained the retired keys", "lacre receipt renew")
 	} else {
-		w.expect(0, line, "Genuine, and unchallenged")
+		w.expect(0, line+notRecomputed, "Genuine, and unchallenged")
 	}
 	return got
 }
+
+// notRecomputed accepts a bundle without its module, which these ledgers do not have. Only a value that may be used
+// gets the headline "Genuine, and unchallenged".
+const notRecomputed = " --strict=false"
 
 // The verdicts of the step "signing keys".
 const (
