@@ -3,6 +3,7 @@ package command
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -67,8 +68,9 @@ func TestComparisonFindsFlawsOfAnInstallation(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			args := writeSurvey(t, c.flaws, c.spacingErrorM)
-			if c.flag != "" {
-				args = append(args, c.flag)
+			if name, _, _ := strings.Cut(c.flag, "="); name != "" {
+				replaced := func(arg string) bool { return name != "--parameter" && strings.HasPrefix(arg, name+"=") }
+				args = append(slices.DeleteFunc(args, replaced), c.flag)
 			}
 			if code, output := run(t, args...); code != base.ExitOK {
 				t.Fatalf("exit code %d without --consistency:\n%s", code, output)
