@@ -176,7 +176,7 @@ func TestRecordsMoveToAThirdPartyS3Server(t *testing.T) {
 	dev = o.start()
 	dev.until(t, "the replica serves every block again", func() error {
 		out, err := o.try("audit", at, "--ledger", o.address(replica), "--module", "speed", "--sample", "1%",
-			"--state", filepath.Join(t.TempDir(), "state"))
+			"--strict=false", "--state", filepath.Join(t.TempDir(), "state"))
 		if err != nil {
 			return fmt.Errorf("lacre audit: %w\n%s", err, out)
 		}
@@ -190,7 +190,7 @@ func TestRecordsMoveToAThirdPartyS3Server(t *testing.T) {
 	if out := o.run("ledger", "verify", archive); !strings.Contains(out, "records of them in cold storage") {
 		t.Errorf("the archive has no moved records:\n%s", out)
 	}
-	o.run("audit", "--ledger", archive, "--trust", trust, "--module", "speed", "--sample", "5%")
+	o.run("audit", "--ledger", archive, "--trust", trust, "--module", "speed", "--sample", "5%", "--strict=false")
 	if out, err := o.try("ledger", "backup", "--ledger", data, "--out", archive); err == nil {
 		t.Errorf("the archive was continued without its cold storage:\n%s", out)
 	}

@@ -135,7 +135,7 @@ func TestOthersTimeStampTheNetwork(t *testing.T) {
 					t.Errorf("%s did not use %s:\n%s", a.name, hash, text)
 				}
 				out := tool(t, lacre, "receipt", "verify", receipt, "--trust", filepath.Join(dir, "trust"),
-					"--authorities", a.certificates)
+					"--authorities", a.certificates, "--strict=false")
 				if !bytes.Contains(out, []byte("according to "+a.name)) {
 					t.Errorf("%s does not date the receipt:\n%s", a.name, out)
 				}

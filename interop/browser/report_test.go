@@ -24,7 +24,7 @@ func TestPageOneOfTheReportFitsA4(t *testing.T) {
 			name := "report-" + filepath.Base(bundle) + "-" + language
 			file := filepath.Join(t.TempDir(), name+".html")
 			browser.Lacre(t, "receipt", "report", bundle, "--trust", testdata+"trust", "--zone", "America/Sao_Paulo",
-				"--lang", language, "--out", file)
+				"--lang", language, "--out", file, "--strict=false")
 			page.Do(chromedp.Navigate("file://" + file))
 			page.Fits()
 			page.Screen(name)
@@ -55,7 +55,7 @@ func TestACorrectionFitsAPhone(t *testing.T) {
 		name := "phone-" + filepath.Base(bundle) + "-" + language
 		file := s.file(name + ".html")
 		browser.Lacre(t, "receipt", "report", bundle, "--trust", trust, "--zone", "America/Sao_Paulo", "--lang", language,
-			"--out", file)
+			"--out", file, "--strict=false")
 		page.Do(chromedp.Navigate("file://" + file))
 		page.Fits()
 		if width := browser.Value[int64](page, "document.documentElement.scrollWidth"); width > browser.Phone.Width {

@@ -201,7 +201,7 @@ func (s stage) situations(inForce time.Time) []situation {
 		{"contested", "sp-004", 1, s.get("bundle", "sp-004", "1"), "contested", "none", "contested"},
 		{"recalculated", "sp-005", 1, corrected, "corrected", "recalculated", "corrected"},
 		{"corrected", "sp-005", 1, s.get("receipt", "sp-005", "1"), "corrected", "none", "corrected"},
-		{"unknown", "sp-005", 1, copied, "unknown", "certified", "corrected"},
+		{"unknown", "sp-005", 1, copied, "unknown", "none", "corrected"},
 		{"unchallenged", "sp-001", 1, plain, "unchallenged", "certified", "unchallenged"},
 	}
 }

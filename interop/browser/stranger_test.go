@@ -133,7 +133,8 @@ func (u *tour) measure() {
 		u.run("meter register " + id + bodyKey + " --module v1.wasm --rate 10 --channels 1 --site depot " +
 			"--parameter pulse_volume=10mL --parameter threshold_rise=2K --parameter channel_spacing=80mm")
 	}
-	send := "meter send pump --rate 10 --scale 1" + strings.Repeat(" --recording good.csv", 5) + " --recording bad.csv"
+	send := "meter send pump --again --rate 10 --scale 1" + strings.Repeat(" --recording good.csv", 5) +
+		" --recording bad.csv"
 	u.run(send, "2.500 L", "REVERSAL")
 	u.record("upgrade", "meter parameters pump --module v2.wasm --parameter distance=3m --reason upgrade --at "+
 		time.Now().UTC().Format(time.RFC3339Nano), bodyKey)

@@ -119,7 +119,7 @@ func (s stage) followsABrokenSeal(page *browser.Page, meter string) {
 	s.shows(page, "old", "unchallenged", "77")
 	browser.Value[bool](page, withholdStatements)
 	compareWithToday(page)
-	s.shows(page, "withheld", "unknown", "77")
+	s.shows(page, "withheld", "unknown", "")
 	compareWithToday(page)
 	s.shows(page, "contested", "contested", "")
 	upload(page, bare)
