@@ -63,7 +63,7 @@ func (t *table) cutTimeUnits() {
 	t.timeUnits = make(map[int]string)
 	for c, cell := range t.rows[last].Cells {
 		m := timeWithUnit.FindStringSubmatch(cell)
-		if m == nil || kindOf(m[1]) != number {
+		if len(m) < 2 || kindOf(m[1]) != number {
 			continue
 		}
 		t.timeUnits[c] = m[2]

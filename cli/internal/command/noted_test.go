@@ -63,8 +63,8 @@ func TestABatchIsComparedWithFewProofs(t *testing.T) {
 			t.Fatal(err)
 		}
 		for name, flags := range map[string][]string{
-			"show":    {"--online"},
-			"sign":    {"--online", "--genesis", at("genesis"), "--key", at("key"), "--digest", b.Digest().String(),
+			"show": {"--online"},
+			"sign": {"--online", "--genesis", at("genesis"), "--key", at("key"), "--digest", b.Digest().String(),
 				"--odd-dates"},
 			"redraft": nil,
 		} {

@@ -109,7 +109,7 @@ inconclusive or could not be judged.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			m.options.OffsetGiven = c.Flags().Changed("clock-offset")
 			m.options.DateOrder = walltime.Order(c.Flag("date-order").Value.String()) // shared with recordings
-			if err := m.check(a, c.Flags().Changed, args); err != nil {
+			if err := m.check(c.Flags().Changed, args); err != nil {
 				return err
 			}
 			return m.run(c, a, args)
@@ -143,7 +143,7 @@ inconclusive or could not be judged.`,
 }
 
 // check rejects flags that would have no effect.
-func (m *meterCompare) check(a *base.App, given func(flag string) bool, args []string) (err error) {
+func (m *meterCompare) check(given func(flag string) bool, args []string) (err error) {
 	forRecordings := []string{"recording", "rate", "scale", "offset", "separator", "time-column", "decimal-comma",
 		"wide", "whole", "parameter", "values", "schema", "fuel-limit"}
 	forMeter := []string{"tolerance", "clock-offset", "server", "trust", "certificate-out", "url"}

@@ -29,8 +29,7 @@ func (m *moduleTest) method() labtest.Method {
 }
 
 // prepare collects the recordings, and rejects flags that are missing or would have no effect.
-func (m *moduleTest) prepare(a *base.App, given func(flag string) bool, module []byte,
-	recordings []string) (err error) {
+func (m *moduleTest) prepare(given func(flag string) bool, module []byte, recordings []string) (err error) {
 	r := &m.fitting.Recording
 	if r.Files, err = base.ListRecordings(slices.Concat(recordings, r.Files), m.reference); err != nil {
 		return err

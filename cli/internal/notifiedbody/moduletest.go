@@ -110,7 +110,7 @@ a value to compare, or a criterion was inconclusive.`,
 			if err != nil {
 				return err
 			}
-			if err := m.prepare(a, c.Flags().Changed, module, args[1:]); err != nil {
+			if err := m.prepare(c.Flags().Changed, module, args[1:]); err != nil {
 				return err
 			}
 			err = diagnose.WithViolation(module, runModuleTest(c, a, &m, module))

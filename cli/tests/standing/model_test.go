@@ -372,7 +372,7 @@ func (h history) judge(m *measurement, tabled bool) answer {
 	// No court fines or bills by an instrument that called itself faulty.
 	faulty := a.withoutValue()
 	faulty.uncertain = a.uncertain
-	faulty.caveats = append(a.caveats, "statusFlags")
+	faulty.caveats = slices.Concat(a.caveats, []string{"statusFlags"})
 	return faulty
 }
 

@@ -83,7 +83,7 @@ var exports = map[string]struct {
 			"01.02.2026;00:00;00:15;=\"007\";In day;20;Wh\n01.02.2026;00:00;00:15;=\"007\";Out day;1;Wh\n",
 		options: Options{Columns: columns("Volume where Register=in *", "6 where 5=Out*"), Zone: time.UTC,
 			IgnoredColumns: []string{"Id"},
-			Energy: "amounts"},
+			Energy:         "amounts"},
 		want: "01-31 23:45 500/0, 02-01 00:00 20/1", remark: `left out: 4 "Id"`},
 	"a period in one cell": {
 		text:    "date,period,import\n2026-01-31,00:00-00:14,1\n2026-01-31,01:00 - 01:15,2\n",
