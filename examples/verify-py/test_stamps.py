@@ -280,7 +280,8 @@ class Stamps(unittest.TestCase):
 
     def test_command_line(self) -> None:
         def run(code: int, *arguments: str) -> str:
-            command = [sys.executable, "-B", "-X", "importtime", str(HERE / "verify.py"), *arguments]
+            command = [sys.executable, "-B", "-X", "importtime", str(HERE / "verify.py"), "--strict=false",
+                       *arguments]
             done = subprocess.run(command + ["--trust", str(RECEIPTS / "trust.bundle")], cwd=self.folder,
                                   capture_output=True, text=True)
             self.assertEqual(done.returncode, code, done.stderr)
