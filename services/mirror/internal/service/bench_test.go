@@ -141,7 +141,7 @@ func generate(w *world, rows int) {
 				SELECT CAST(%d AS BIGINT) UNION ALL SELECT minute + 1 FROM minutes WHERE minute + 1 < %d)
 			INSERT INTO measurement_rows SELECT 1000 * (minute + 1) + record, parameters, approval, minute + 2, %[3]s,
 				%[4]s * 1000000000, %[3]s, late, refusal, caveats, numbers, unit, scale, considered, considered_text,
-				measured_text, period_from_ns, period_until_ns
+				measured_text, period_from_ns, period_until_ns, nothing_to_deduct
 			FROM minutes CROSS JOIN example %[5]s`, first, min(first+atOnce, rows/fleet), at, seconds, order))
 	}
 	for i := range int64(5) {

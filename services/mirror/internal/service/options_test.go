@@ -74,6 +74,25 @@ func TestRows(t *testing.T) {
 	})
 }
 
+func TestATableThatDoesNotFitWithholdsOnlyIfItDeducts(t *testing.T) {
+	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {
+		w := newWorld(t, db, statetest.Options{})
+		w.Do(func(n *statetest.Network) {
+			for _, id := range []string{"deducts", "states"} {
+				table := n.Table(id)
+				table.Value = "pressure"
+				table.ErrorOnlyStated = id == "states"
+				n.Accept(n.Sign(table, statetest.Body()))
+				w.meters[id] = register(n, id, "km 41", id)
+			}
+		})
+		w.pass(60, 80, "deducts", "states")
+		w.start().sync()
+		db.Want("SELECT meter, use, considered FROM measurements ORDER BY meter", "deducts|none|NULL",
+			"states|certified|NULL")
+	})
+}
+
 // A second version of a module moves and adds values, and a manufacturer's names never become SQL.
 func TestViewsOfInstruments(t *testing.T) {
 	dbtest.Each(t, func(t *testing.T, db *dbtest.Database) {

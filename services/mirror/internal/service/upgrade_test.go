@@ -311,6 +311,7 @@ func (w *world) restore(name string) {
 func (w *world) labelAs(version int) {
 	w.db.Do("DROP VIEW freshness")
 	w.db.Do("ALTER TABLE mirror DROP COLUMN confirmed_ns")
+	w.db.Do("ALTER TABLE measurement_rows RENAME COLUMN nothing_to_deduct TO unused") // a view depends on it
 	w.db.Do("UPDATE mirror SET schema_version = $1", version)
 	if version == 5 {
 		return

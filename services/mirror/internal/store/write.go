@@ -138,7 +138,7 @@ type pending struct {
 
 var measurementColumns = []string{"record", "parameters", "approval", "counter", "captured_at", "captured_ns",
 	"recorded_at", "late", "refusal", "caveats", "numbers", "unit", "scale", "considered", "considered_text",
-	"measured_text", "period_from_ns", "period_until_ns"}
+	"measured_text", "period_from_ns", "period_until_ns", "nothing_to_deduct"}
 
 func (s *Store) measurement(ctx context.Context, e Entry, recorded any) error {
 	m, row := e.Measurement, int64(e.Index)
@@ -184,7 +184,7 @@ func (s *Store) measurement(ctx context.Context, e Entry, recorded any) error {
 	s.pending.measurements = append(s.pending.measurements, []any{row, p.record, a.record, int64(m.Sample.Counter),
 		s.dialect.time(captured), captured, recorded, facts.Late, s.optional(facts.Refusal),
 		s.optional(strings.Join(caveats, ",")), s.dialect.list(m.Result.Values), v.unit, v.scale, v.considered,
-		v.consideredText, v.measuredText, from, until})
+		v.consideredText, v.measuredText, from, until, nothingToDeduct(&summary, facts)})
 	for i, e := range m.Sample.Evidence {
 		s.pending.evidence = append(s.pending.evidence,
 			[]any{row, int64(i + 1), e.Digest.String(), int64(e.Size), s.text(e.MediaType)})
@@ -213,6 +213,14 @@ func tooUncertain(summary *receipt.Summary, facts receipt.Facts) bool {
 		return false
 	}
 	return slices.Contains(receipt.Assess(facts).Caveats, receipt.CaveatTooUncertain)
+}
+
+// nothingToDeduct reports whether a measurement needs no considered value although its national table gives none.
+func nothingToDeduct(summary *receipt.Summary, facts receipt.Facts) bool {
+	if c := &summary.Considered; c.Table == nil || c.NotToBeUsed != "" {
+		return false
+	}
+	return !slices.Contains(receipt.Assess(facts).Caveats, receipt.CaveatToleranceUnknown)
 }
 
 // valueColumns holds the columns that show a measurement's value. A nil field is NULL.

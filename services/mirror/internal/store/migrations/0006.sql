@@ -3,12 +3,16 @@
 
 ALTER TABLE mirror ADD COLUMN confirmed_ns BIGINT NOT NULL DEFAULT 0;
 
+-- A table that only states its error may give no considered value, and the measured value may then be used.
+ALTER TABLE measurement_rows ADD COLUMN nothing_to_deduct BOOLEAN NOT NULL DEFAULT FALSE;
+
 UPDATE mirror SET upgraded_from = CASE WHEN reassessing THEN upgraded_from ELSE schema_version END, reassessing = TRUE
 WHERE EXISTS (SELECT 1 FROM measurement_rows WHERE caveats LIKE '%statusFlags%');
 
--- The use depends on the caveats, so the index that covers it gains them.
+-- The index that covers the use gains the columns that it now depends on.
 {sqlite only} DROP INDEX measurement_rows_captured;
-{sqlite only} CREATE INDEX measurement_rows_captured ON measurement_rows (parameters, captured_at{covered}, caveats);
+{sqlite only} CREATE INDEX measurement_rows_captured ON measurement_rows
+{sqlite only}   (parameters, captured_at{covered}, caveats, nothing_to_deduct);
 
 CREATE VIEW freshness AS
 SELECT {now} - (CASE WHEN confirmed_ns > as_of_ns THEN confirmed_ns ELSE as_of_ns END) / 1000000000 AS age_seconds
@@ -24,7 +28,7 @@ SELECT record, meter, counter, site, lane, captured_at, captured_ns, recorded_at
 FROM (
 SELECT assessed.*,
   CASE
-    WHEN considered IS NULL AND national_table <> '' THEN 'none'  -- the tolerance could not be deducted
+    WHEN considered IS NULL AND needs_deduction THEN 'none'  -- the tolerance could not be deducted
     WHEN caveats LIKE '%statusFlags%' THEN 'none'
     WHEN outcome = 'unchallenged' THEN 'certified'
     ELSE 'none'
@@ -53,7 +57,8 @@ SELECT m.record, p.meter, m.counter, p.site, p.lane, m.captured_at, m.captured_n
   END AS outcome,
   (SELECT as_of FROM mirror) AS as_of,
   m.refusal, m.late, m.caveats, m.measured_text, m.considered_text, m.unit, m.considered, m.scale,
-  p.module, m.approval, m.parameters, m.numbers, m.period_from_ns, m.period_until_ns, p.national_table
+  p.module, m.approval, m.parameters, m.numbers, m.period_from_ns, m.period_until_ns,
+  p.national_table <> '' AND NOT m.nothing_to_deduct AS needs_deduction
 FROM measurement_rows m JOIN parameters p ON p.record = m.parameters) assessed) decided;
 
 -- The view gains the columns "outcome" and "use". A query that does not name them does not pay for them.
