@@ -45,8 +45,10 @@ refused() { # refused TEXT COMMAND...: the command must fail and print TEXT
 }
 public() { lacre key show "$1" | awk '/^public key/ {print $3}'; }
 drafted() { # drafted COMMAND...: writes draft.json, and saves the digest that the drafter reads out
+  local flag=--out
+  [ "$1" != node ] || flag=--draft
   rm -f draft.json
-  quietly lacre "$@" --network net --out draft.json
+  quietly lacre "$@" --network net "$flag" draft.json
   digest=$(awk '$1 == "digest" {print $2}' said)
 }
 signed() { # signed KEY...: signs with all keys, submits, and waits for every node to follow
