@@ -154,8 +154,10 @@ func coarse(c tabular.Column, rateHz float64) bool {
 func named(c tabular.Column) bool {
 	above := slices.Clone(c.Names)
 	slices.Reverse(above) // a unit may be in the row below its name
-	return c.Clock || c.TimeUnit != "" || slices.ContainsFunc(c.Names, timeNames.MatchString) &&
-		!temperature.MatchString(strings.Join(above, "/")) && !slices.ContainsFunc(c.Names, temperature.MatchString)
+	isTemperature := temperature.MatchString(strings.Join(above, "/")) ||
+		slices.ContainsFunc(c.Names, temperature.MatchString)
+	hasTimeName := slices.ContainsFunc(c.Names, timeNames.MatchString) && !isTemperature
+	return c.Clock || c.TimeUnit != "" || hasTimeName
 }
 
 // steps returns the differences between adjacent rows. Times of day wrap at midnight.

@@ -77,7 +77,7 @@ type Place struct {
 	refused bool
 }
 
-// A shownAssessment is what a row of a file states. It is zero if the file's release wrote no assessments.
+// A shownAssessment is the assessment in a file's row. It is zero if the file's release wrote none.
 type shownAssessment struct {
 	outcome receipt.Outcome
 	use     receipt.ValueKind

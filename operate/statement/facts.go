@@ -8,7 +8,7 @@ import (
 	"github.com/lacre-metrology/lacre/core/approval"
 )
 
-// NoTable is what a user writes in place of a national table's id for a meter that has none.
+// NoTable stands in place of a national table's id for a meter that has none.
 const NoTable = "none"
 
 // TableID returns the id of the national table that a user wrote, or "" for NoTable.

@@ -122,7 +122,7 @@ func (s *recordingStore) newest(raw digest.Digest) (signedRecording, bool) {
 	return signedRecording{}, false
 }
 
-// outboxState is what a meter's outbox has not delivered. It is read at most once, before the meter is opened and
+// outboxState holds a meter's undelivered samples. It is read at most once, before the meter is opened and
 // starts to deliver.
 type outboxState struct {
 	dir              string
