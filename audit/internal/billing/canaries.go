@@ -5,7 +5,7 @@ import (
 	"sort"
 )
 
-// NoHiddenTest is the assumption that no billed measurement is the signal of a canary test. Until its reveal, such a
+// NoHiddenTest is the assumption that the amount depends on no signal of a canary test. Until its reveal, such a
 // signal cannot be told from a real measurement of any kind.
 const NoHiddenTest AssumptionID = "noHiddenTest"
 
@@ -64,7 +64,8 @@ func (p *possibleSignals) includeAnyOf(c counters) bool {
 	return i < len(p.ranges) && p.ranges[i].first <= c.last
 }
 
-// assumeNoHiddenTest names NoHiddenTest if a billed span of m may be a test signal (stage 6).
+// assumeNoHiddenTest names NoHiddenTest if a billed span of m may be a test signal, or if such a signal may have moved a
+// charging session to another time (stage 6).
 func (b *billBuilder) assumeNoHiddenTest(m *billedMeter) {
 	from := int64(math.MaxInt64)
 	var until int64
@@ -72,6 +73,13 @@ func (b *billBuilder) assumeNoHiddenTest(m *billedMeter) {
 		if !s.isLeadIn() && m.possibleSignals.includeAnyOf(s.counters) {
 			from = min(from, s.billedAt())
 			until = max(until, s.until, s.billedAt()+1)
+		}
+	}
+	// A page of any period can refute a station's clock.
+	if m.station != nil && m.possibleSignals.risk != NoCanaryRisk {
+		for _, at := range m.station.moved {
+			from = min(from, at)
+			until = max(until, at+1)
 		}
 	}
 	if from >= until {

@@ -3,6 +3,7 @@ package billing
 import (
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -145,6 +146,28 @@ func TestABillBeforeAFirstPageAtZeroAssumesNoReset(t *testing.T) {
 	} {
 		if b := mustBill(t, test.options, list); !b.Complete || JoinIDs(b.Assumptions.IDs()) != test.want {
 			t.Errorf("%s: want a complete bill with the assumptions %q:\n%s", name, test.want, b)
+		}
+	}
+}
+
+// The clock of one session is hours behind, so the other pages decide in which period it is billed.
+func TestAPageThatMovesASessionMayBeAHiddenTest(t *testing.T) {
+	e := &examples{t: t}
+	for _, test := range []struct {
+		name, letters string
+		options       Options
+		want          bool
+	}{
+		{"moved into the period", "vvbvvv", between(90*time.Minute, 270*time.Minute), true},
+		{"moved out of the period", "vvvbvv", between(70*time.Minute, 110*time.Minute), true},
+		{"moved within other periods", "vvvbvv", between(130*time.Minute, 170*time.Minute), false},
+		{"not moved", "vvvvvv", between(90*time.Minute, 270*time.Minute), false},
+	} {
+		list := e.sessions(lifeOnly, test.letters)
+		b, err := Read(test.options, duringTest(sourcesOf(list, nil), list[len(list)-1:])...)
+		e.check(err)
+		if named := slices.Contains(b.Assumptions.IDs(), NoHiddenTest); !b.Complete || named != test.want {
+			t.Errorf("%s: want a complete bill that names the assumption (%v):\n%s", test.name, test.want, b)
 		}
 	}
 }

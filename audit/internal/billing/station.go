@@ -72,6 +72,7 @@ type stationLog struct {
 	from, until int64              // enclose the period's sessions and faults
 	billed      []*account.Session // the valid sessions of the period
 	earlier     []*account.Session // the valid sessions before the period
+	moved       []int64            // the times in the period from or to which other pages have moved a session
 }
 
 // A rowAssessment is the assessment of a measurement, with everything needed to repeat it for another time.
@@ -256,6 +257,11 @@ func (b *billBuilder) reportUndated(m *billedMeter, s *account.Session) {
 	claimed := nanos(s.DisputedEnd) // 0 without a disputed end, which is before every step
 	b.bill.Station.markUnsettled(earliest, latest)
 	b.bill.Station.markUnsettled(claimed, claimed)
+	for _, at := range []int64{nanos(s.StatedEnd), nanos(s.At)} {
+		if s.At != s.StatedEnd && b.options.contains(at) {
+			m.station.moved = append(m.station.moved, at)
+		}
+	}
 
 	finding := account.Finding{Earliest: s.Earliest, Latest: s.Latest, From: s.Earliest, Until: s.At, Row: s.Row}
 	// The session's own clock may put it in this period, although it is billed in another.

@@ -357,6 +357,7 @@ func (it *item) toSession(billed bool) Session {
 		Earliest:    it.earliestEnd,
 		At:          it.billedAt,
 		Latest:      it.latestEnd,
+		StatedEnd:   it.EndedAt(),
 		Undated:     !it.isBelieved(),
 		DisputedEnd: it.disputedEnd,
 		Valid:       billed,

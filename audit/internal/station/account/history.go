@@ -24,6 +24,7 @@ type Session struct {
 	Begun            int64
 	Earliest, Latest int64      // the bounds of its end
 	At               int64      // the time that determines the period in which it is billed
+	StatedEnd        int64      // the time that the station gave its end, usable or not
 	Undated          bool       // its own time is not usable
 	DisputedEnd      int64      // its own time, if only clocks of the same rank contradict it; otherwise 0
 	Valid            bool       // it is billed; otherwise a finding gives the reason
