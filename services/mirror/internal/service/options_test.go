@@ -87,9 +87,15 @@ func TestATableThatDoesNotFitWithholdsOnlyIfItDeducts(t *testing.T) {
 			}
 		})
 		w.pass(60, 80, "deducts", "states")
+		const uses = "SELECT meter, use, considered FROM measurements WHERE counter = 1 ORDER BY meter"
+		w.start().sync().stop()
+		db.Want(uses, "deducts|none|NULL", "states|certified|NULL")
+
+		w.labelAs(5)
+		w.pass(60, 80, "deducts") // the mirror reads it only after it has assessed the others again
 		w.start().sync()
-		db.Want("SELECT meter, use, considered FROM measurements ORDER BY meter", "deducts|none|NULL",
-			"states|certified|NULL")
+		db.Want(uses, "deducts|none|NULL", "states|certified|NULL")
+		db.Want("SELECT meter FROM reassessed JOIN measurements USING (record)", "states")
 	})
 }
 

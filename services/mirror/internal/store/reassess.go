@@ -24,6 +24,10 @@ const timedApprovals = "SELECT approval FROM fields WHERE unit = '" + schema.Uni
 // uncertainApprovals selects the approvals whose measurements may state an uncertainty.
 const uncertainApprovals = "SELECT approval FROM fields WHERE lower(name) LIKE '%uncertainty%'"
 
+// withoutDeduction selects the timely values that have a national table, but no considered value.
+const withoutDeduction = "considered IS NULL AND refusal IS NULL AND NOT late AND " +
+	"parameters IN (SELECT record FROM parameters WHERE national_table <> '')"
+
 // Reveals returns the stored reveals of canary tests that Reassess needs.
 func (s *Store) Reveals() []receipt.Stated {
 	if s.upgradedFrom > 1 {
@@ -53,6 +57,10 @@ func (s *Store) Reassess(ctx context.Context, reveals, equivocations []Entry, la
 			func(r storedResult) error { return s.markLost(ctx, r, cursor) })
 		if err != nil {
 			return fmt.Errorf("look for error flags: %w", err)
+		}
+		err = s.eachResult(ctx, withoutDeduction, func(r storedResult) error { return s.markNothingToDeduct(ctx, r) })
+		if err != nil {
+			return fmt.Errorf("look for tables that only state their error: %w", err)
 		}
 
 		err = s.exec(ctx, `INSERT INTO changes SELECT $1, 'statement' FROM mirror
@@ -244,21 +252,42 @@ func (s *Store) markLost(ctx context.Context, r storedResult, cursor int64) erro
 	return s.reassessed(ctx, "VALUES ($1)", r.record)
 }
 
-// voidIfUncertain removes the considered value of a measurement whose uncertainty exceeds the permissible error, or
-// cannot be compared with it.
-func (s *Store) voidIfUncertain(ctx context.Context, r storedResult, cursor int64) error {
+// interpretStored is like interpret for a stored measurement that was on time.
+func (s *Store) interpretStored(ctx context.Context, r storedResult) (receipt.Summary, receipt.Facts, error) {
 	a, err := s.approval(ctx, r.approval)
 	if err != nil {
-		return err
+		return receipt.Summary{}, receipt.Facts{}, err
 	}
 	table, err := s.table(ctx, r.table, r.captured)
 	if err != nil {
-		return err
+		return receipt.Summary{}, receipt.Facts{}, err
 	}
-	// The row has a considered value, so the measurement was on time.
 	m := &receipt.Measurement{Result: r.output, Claim: new(claim.Claim), Sample: new(sample.Sample),
 		Message: &recordv1.Measurement{Disposition: recordv1.Disposition_DISPOSITION_ON_TIME}}
 	summary, facts := interpret(m, &claim.Parameters{NationalTable: r.table}, a.Approval, table)
+	return summary, facts, nil
+}
+
+// markNothingToDeduct marks a measurement that needs no considered value, and lists it in reassessed.
+func (s *Store) markNothingToDeduct(ctx context.Context, r storedResult) error {
+	summary, facts, err := s.interpretStored(ctx, r)
+	if err != nil || !nothingToDeduct(&summary, facts) {
+		return err
+	}
+	err = s.exec(ctx, "UPDATE measurement_rows SET nothing_to_deduct = TRUE WHERE record = $1", r.record)
+	if err != nil {
+		return err
+	}
+	return s.reassessed(ctx, "VALUES ($1)", r.record)
+}
+
+// voidIfUncertain removes the considered value of a measurement whose uncertainty exceeds the permissible error, or
+// cannot be compared with it.
+func (s *Store) voidIfUncertain(ctx context.Context, r storedResult, cursor int64) error {
+	summary, facts, err := s.interpretStored(ctx, r) // the row has a considered value, so it was on time
+	if err != nil {
+		return err
+	}
 	if _, isConsidered := summary.Considered.Withheld(); isConsidered {
 		return nil
 	}

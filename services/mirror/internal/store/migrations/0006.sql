@@ -4,10 +4,13 @@
 ALTER TABLE mirror ADD COLUMN confirmed_ns BIGINT NOT NULL DEFAULT 0;
 
 -- A table that only states its error may give no considered value, and the measured value may then be used.
+-- Store.Reassess sets this column in the existing rows.
 ALTER TABLE measurement_rows ADD COLUMN nothing_to_deduct BOOLEAN NOT NULL DEFAULT FALSE;
 
 UPDATE mirror SET upgraded_from = CASE WHEN reassessing THEN upgraded_from ELSE schema_version END, reassessing = TRUE
-WHERE EXISTS (SELECT 1 FROM measurement_rows WHERE caveats LIKE '%statusFlags%');
+WHERE EXISTS (SELECT 1 FROM measurement_rows WHERE caveats LIKE '%statusFlags%'
+  OR considered IS NULL AND refusal IS NULL AND NOT late
+    AND parameters IN (SELECT record FROM parameters WHERE national_table <> ''));
 
 -- The index that covers the use gains the columns that it now depends on.
 {sqlite only} DROP INDEX measurement_rows_captured;
