@@ -12,7 +12,6 @@ import (
 
 	"github.com/lacre-metrology/lacre/core/sample"
 	"github.com/lacre-metrology/lacre/internal/formats/wav"
-	"github.com/lacre-metrology/lacre/internal/text/warn"
 	"github.com/lacre-metrology/lacre/platform/tabular"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
@@ -69,7 +68,8 @@ type LineError = tabular.Error
 type Recording struct {
 	Channels [][]int16 // one slice per channel, ready for Capture.Channels
 	Names    []string  // each channel's heading, such as "I (mA)"; empty if it has none
-	Remarks  []string  // notes for the user on parts of the file that are not samples, and on lost resolution
+	Remarks  []string  // notes for the user on parts of the file that are not samples
+	Rounding string    // describes the first column that loses resolution by scaling; empty if none does
 	RateHz   float64   // the sample rate of a WAV file; 0 for a text file
 }
 
@@ -181,9 +181,9 @@ func readCSV(r io.Reader, options ImportOptions) (*Recording, error) {
 				"%d columns of wide counts need %d channels, want at most %d", len(channels), len(names), sample.MaxChannels)}
 		}
 	}
-	samples, lost, err := quantised(channels, table.Lines, options)
-	remarks = slices.Concat(table.Remarks, remarks, converted, lost)
-	return &Recording{Channels: samples, Names: names, Remarks: remarks}, err
+	samples, rounding, err := quantised(channels, table.Lines, options)
+	remarks = slices.Concat(table.Remarks, remarks, converted)
+	return &Recording{Channels: samples, Names: names, Remarks: remarks, Rounding: rounding}, err
 }
 
 // readText reads a file of up to MaxRecordingBytes. It stops early if the start of the file has no line ending.
@@ -213,9 +213,9 @@ func readText(r io.Reader) ([]byte, error) {
 
 func notFinite(x float64) bool { return math.IsNaN(x) || math.IsInf(x, 0) }
 
-// quantised scales the values to 16 bits, or to wide counts. It remarks on the first column that loses resolution.
+// quantised scales the values to 16 bits, or to wide counts. It describes the first column that loses resolution.
 func quantised(channels []tabular.Column, lines []int, options ImportOptions) (
-	samples [][]int16, remarks []string, err error) {
+	samples [][]int16, rounding string, err error) {
 	most := int64(math.MaxInt16)
 	if options.Wide {
 		most = math.MaxInt32
@@ -227,7 +227,7 @@ func quantised(channels []tabular.Column, lines []int, options ImportOptions) (
 		for i, v := range channel.Values {
 			x := math.RoundToEven((v - offsets[c]) * scales[c])
 			if !(x >= float64(-most-1) && x <= float64(most)) { // also true if x is NaN
-				return nil, nil, &LineError{Line: lines[i], Column: channel.Number, Reason: fmt.Sprintf(
+				return nil, "", &LineError{Line: lines[i], Column: channel.Number, Reason: fmt.Sprintf(
 					"%.15g becomes sample %.15g, which is outside %d to %d%s", v, x, -most-1, most, options.wideHint())}
 			}
 			counts[i] = int32(x)
@@ -237,13 +237,12 @@ func quantised(channels []tabular.Column, lines []int, options ImportOptions) (
 			samples = append(samples, high)
 		}
 		samples = append(samples, low)
-		if remarks == nil && losesResolution(channel.Values, counts, scales[c], offsets[c], chosen) {
-			remarks = []string{fmt.Sprintf(warn.AsStated+
-				"scaling loses resolution: column %d is rounded to steps of %.6g%s",
-				channel.Number, 1/math.Abs(scales[c]), options.wideHint())}
+		if rounding == "" && losesResolution(channel.Values, counts, scales[c], offsets[c], chosen) {
+			rounding = fmt.Sprintf("column %d is rounded to steps of %.6g%s",
+				channel.Number, 1/math.Abs(scales[c]), options.wideHint())
 		}
 	}
-	return samples, remarks, nil
+	return samples, rounding, nil
 }
 
 // wideHint returns the end of a message about values that need more bits.

@@ -35,11 +35,11 @@ func TestWideCountsAreRefused(t *testing.T) {
 	}
 }
 
-func TestLostResolutionIsRemarked(t *testing.T) {
+func TestLostResolutionIsReported(t *testing.T) {
 	for _, c := range []struct {
 		name, text string
 		options    ImportOptions
-		warns      bool
+		rounds     bool
 	}{
 		{"24 bits scaled down", "100001\n8000000\n", ImportOptions{Scale: 1.0 / 256}, true},
 		{"24 bits scaled automatically", "0\n100001\n8000000\n", ImportOptions{}, true},
@@ -51,8 +51,8 @@ func TestLostResolutionIsRemarked(t *testing.T) {
 		{"decimals scaled automatically", "0\n0.500001\n0.500002\n", ImportOptions{}, false},
 	} {
 		r, err := ReadRecording(strings.NewReader(c.text), c.options)
-		if err != nil || strings.Contains(strings.Join(r.Remarks, ""), "loses resolution") != c.warns {
-			t.Errorf("%s: %+v, %v; want a warning: %v", c.name, r, err, c.warns)
+		if err != nil || (r.Rounding != "") != c.rounds {
+			t.Errorf("%s: %+v, %v; want rounding: %v", c.name, r, err, c.rounds)
 		}
 	}
 }

@@ -73,9 +73,10 @@ func (r *RecordingFlags) TableFlags(f *pflag.FlagSet) {
 // tableOptions checks the flags for tables of intervals, and returns them.
 func (r *RecordingFlags) tableOptions(a *App) (intervalfile.Options, error) {
 	o := r.table
-	if wave := r.Options; len(wave.Scales) > 0 || wave.Offset != 0 || wave.Wide || wave.Whole || r.separator != "" {
-		return o, Usage("a table of intervals is read as it is: leave out --scale, --offset, --wide, --whole and " +
-			"--separator")
+	wave := r.Options
+	if len(wave.Scales) > 0 || wave.Offset != 0 || r.round || wave.Wide || wave.Whole || r.separator != "" {
+		return o, Usage("a table of intervals is read as it is: leave out --scale, --offset, --round, --wide, " +
+			"--whole and --separator")
 	}
 	if rate := r.Options.RateHz; rate != 0 && Millihertz(rate) != interval.RateMillihertz {
 		return o, Usage("--rate is %g Hz, but an interval meter has no sample rate: leave out --rate", rate)

@@ -63,7 +63,8 @@ func listFolder(folder string) (texts, sounds []string, err error) {
 // Reading returns the flags that a type test's report records. Call it before Read, which changes them.
 func (r *RecordingFlags) Reading() labtest.Reading {
 	return labtest.Reading{Scales: r.Options.Scales, Offset: r.Options.Offset, Wide: r.Options.Wide,
-		Whole: r.Options.Whole, Separator: r.separator, TimeColumn: r.times, DecimalComma: r.Options.DecimalComma}
+		Whole: r.Options.Whole, Separator: r.separator, TimeColumn: r.times, DecimalComma: r.Options.DecimalComma,
+		Round: r.round}
 }
 
 // LabReader returns a reader for a type test, which prints the remarks on each file once. For valued, see
@@ -80,7 +81,7 @@ func LabReader(remarks io.Writer, valued bool) labtest.Reader {
 		options := meter.ImportOptions{Scales: r.Scales, Offset: r.Offset, Wide: r.Wide, DecimalComma: r.DecimalComma,
 			Whole: r.Whole, RateHz: float64(rateMillihertz) / 1000}
 		t := Fitting{Recording: RecordingFlags{Files: []string{path}, Options: options, separator: r.Separator,
-			times: r.TimeColumn, Valued: valued, rerun: r.Rerun}}
+			times: r.TimeColumn, Valued: valued, round: r.Round, rerun: r.Rerun}}
 		vectors, err := t.Vectors(a, &setup.Schema, [][]int64{setup.Parameters})
 		if err != nil {
 			return nil, err

@@ -19,6 +19,7 @@ import (
 	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/internal/intake/intervalfile"
 	"github.com/lacre-metrology/lacre/internal/notified/labtest"
+	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/meter"
 	"github.com/lacre-metrology/lacre/meter/simulate"
 	"github.com/lacre-metrology/lacre/platform/userfile"
@@ -44,6 +45,7 @@ type RecordingFlags struct {
 	names     []string // of the recordings that Read returned; files of import and of export make one recording
 	separator string
 	times     string
+	round     bool
 	Options   meter.ImportOptions
 	// These fields apply if --scale is not given. scaleOf returns a channel's counts per volt or ampere, if the
 	// instrument has units. The flag (unknown) is true if the module might depend on the amplitude of its signals.
@@ -70,6 +72,7 @@ func (r *RecordingFlags) Flags(f *pflag.FlagSet, files, rate string) {
 	f.Float64SliceVar(&r.Options.Scales, "scale", nil, "samples per unit of the file, one number for all columns or one "+
 		"for each, as in 90,1000 (default: from the file)")
 	f.Float64Var(&r.Options.Offset, "offset", 0, "with --scale: value that becomes sample 0")
+	f.BoolVar(&r.round, "round", false, "with --scale: accept that the samples are coarser than the file's numbers")
 	f.BoolVar(&r.Options.Wide, "wide", false,
 		"with --scale: carry each column in two channels, for a module that reads counts of up to 32 bits")
 	f.BoolVar(&r.Options.Whole, "whole", false,
@@ -140,6 +143,9 @@ func (r *RecordingFlags) Read(a *App) ([][][]int16, error) {
 		return nil, Usage("give --scale: the module is not built in, so the number of converter counts per unit of the " +
 			"file is unknown; use 1 if the file contains counts, or 0 if only the shape of the signals matters")
 	}
+	// Without --scale, the steps are the instrument's. A report's files are rounded as they were in its test.
+	hasScale := len(r.Options.Scales) > 0 || r.Options.Scale != 0
+	mayRound := r.round || r.rerun || !hasScale
 	if len(r.Options.Scales) == 1 {
 		r.Options.Scale, r.Options.Scales = r.Options.Scales[0], nil
 	}
@@ -155,6 +161,13 @@ func (r *RecordingFlags) Read(a *App) ([][][]int16, error) {
 		}
 		if err != nil {
 			return nil, err
+		}
+		if recording.Rounding != "" {
+			if !mayRound {
+				return nil, remedy.With(Usage("%s: %s", file, recording.Rounding),
+					"correct --scale, or add --round if those are the steps of the meter's converter")
+			}
+			a.Say("%s: %s", file, recording.Rounding)
 		}
 		for _, remark := range recording.Remarks {
 			a.Say("%s: %s", file, remark)

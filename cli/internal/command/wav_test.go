@@ -33,6 +33,8 @@ func TestWAVRecordingsFromTheTypeTestToItsRerun(t *testing.T) {
 		"old/a.csv":     "1234\n5\n",
 		"old/a.wav":     "not read",
 		"old/b.csv":     "-77\n5\n",
+		"fine/a.csv":    "1234.01\n1234.02\n",
+		"fine/b.csv":    "-77\n5\n",
 		"loops.wav":     wavtest.PCM(2, 1000, 16, 1, 2, 3, 4),
 	} {
 		if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
@@ -87,6 +89,19 @@ func TestWAVRecordingsFromTheTypeTestToItsRerun(t *testing.T) {
 			base.ExitOK, ""},
 		// The report records the flag.
 		{"approval verify b.json --module m.wasm --test-report p.json --rerun --recording piped --recording " +
+			"lab/table.csv", base.ExitRefuted, "every figure matches the report"},
+
+		{run + "fine/a.csv --rate 10 --scale 1", base.ExitUsage, "add --round"},
+		{run + "fine/a.csv --rate 10 --scale 1 --round", base.ExitOK, " 1234 V"},
+		{"meter compare --module m.wasm fine --rate 10 --scale 1" + against, base.ExitUsage, "add --round"},
+		{"meter compare --module m.wasm fine --rate 10 --scale 1 --round" + against, base.ExitOK, "2 passed"},
+		{"module test m.wasm fine --rate 10 --scale 1" + against, base.ExitUsage, "add --round"},
+		{"module test m.wasm fine --rate 10 --scale 1 --round --out f.json --fuel-limit 300000000" + against,
+			base.ExitOK, "rounded to steps of 1"},
+		// A report's own recordings need no flag.
+		{"approval draft --network-id " + strings.Repeat("1", 64) + terms + " --module m.wasm --schema s.json " +
+			"--fuel-limit 300000000 --manufacturer-key k.pem --test-report f.json --out c.json", base.ExitOK, ""},
+		{"approval verify c.json --module m.wasm --test-report f.json --rerun --recording fine --recording " +
 			"lab/table.csv", base.ExitRefuted, "every figure matches the report"},
 	} {
 		var out strings.Builder

@@ -10,7 +10,7 @@ import (
 
 // FormatFlags returns the names of the flags that describe the format of a --recording, followed by others.
 func FormatFlags(others ...string) []string {
-	return append([]string{"scale", "offset", "wide", "whole", "separator", "time-column", "decimal-comma"},
+	return append([]string{"scale", "offset", "round", "wide", "whole", "separator", "time-column", "decimal-comma"},
 		others...)
 }
 

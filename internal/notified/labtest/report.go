@@ -66,6 +66,8 @@ type Reading struct {
 	TimeColumn   string    `json:"time_column,omitempty"`
 	DecimalComma bool      `json:"decimal_comma,omitempty"`
 
+	// Round accepts a scale that loses resolution. It changes no sample, so a report does not record it.
+	Round bool `json:"-"`
 	// Rerun is set while a report's files are read again. A Reader must then pass them through AsTested.
 	Rerun bool `json:"-"`
 }
