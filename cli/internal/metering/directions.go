@@ -4,19 +4,12 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/spf13/pflag"
-
 	"github.com/lacre-metrology/lacre/algorithms/interval"
 	"github.com/lacre-metrology/lacre/cli/internal/base"
 	"github.com/lacre-metrology/lacre/core/notation"
 	"github.com/lacre-metrology/lacre/internal/intake/intervalfile"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 )
-
-func declareOneDirection(flags *pflag.FlagSet, confirmed *bool) {
-	flags.BoolVar(confirmed, "one-direction", false,
-		"the meter had no energy in the direction that a table lacks: sign zero for it")
-}
 
 // checkLack fails unless the user has confirmed the zero that is signed for the direction that a table lacks. An
 // earlier confirmation counts only while nothing shows energy in that direction.
@@ -32,9 +25,9 @@ func (j *journal) checkLack(a *base.App, file string, lack *intervalfile.Lack) e
 		evidence = "this meter has signed " + name + " before"
 	}
 	switch {
-	case j.oneDirection && evidence == "":
+	case j.confirmed.oneDirection && evidence == "":
 		j.noEnergy = name
-	case j.oneDirection: // the zero applies to this command only
+	case j.confirmed.oneDirection: // the zero applies to this command only
 	case evidence != "":
 		return base.Usage("%s gives no %s, but %s, and a signed zero cannot be replaced: %s; if the %[2]s was zero "+
 			"throughout, give --one-direction", file, name, evidence, join)

@@ -40,7 +40,7 @@ func (im *Importer) ImportFiles(args []string, files []File, now time.Time, mess
 	flags := pflag.NewFlagSet("send", pflag.ContinueOnError)
 	flags.SetOutput(messages)
 	declareRecordingFlags(app, &recording, flags)
-	declareOneDirection(flags, &im.signed.oneDirection)
+	im.signed.confirmed.declareFlags(flags)
 	if err := flags.Parse(args); err != nil {
 		return nil, err
 	}

@@ -55,8 +55,8 @@ type journal struct {
 	parameters []int64
 	minutes    uint32
 
-	oneDirection bool   // --one-direction
-	noEnergy     string // see tableAnswers.NoEnergy
+	confirmed confirmations
+	noEnergy  string // see tableAnswers.NoEnergy
 
 	versions map[uint32][]version // by the interval's start
 	closing  map[uint32][2]uint64 // registers at the end of each valid sample, by that time
@@ -194,6 +194,19 @@ func (j *journal) recorded(channels [][]int16, counter uint64, at time.Time) err
 	return err
 }
 
+// checkCorrection fails if the module could correct a table's energies a second time. A chip's counts are
+// always uncorrected.
+func (j *journal) checkCorrection(file string, table *intervalfile.Table) error {
+	correction := j.parameters[interval.ParameterCorrection]
+	if !table.HasEnergies || correction == 0 || j.confirmed.uncorrected {
+		return nil
+	}
+	return remedy.With(
+		base.Usage("%s has energies, to which the module would apply the meter's correction of %d ppm", file, correction),
+		"give --uncorrected if they do not include it yet; otherwise send the meter's counts, or ask the notified body "+
+			"to register a correction of 0 ppm")
+}
+
 // plan returns the samples that sign what is new in a table, and adds them to the journal in memory.
 func (j *journal) plan(a *base.App, file string, table *intervalfile.Table, now time.Time) ([]interval.Sample, error) {
 	rows, err := j.newRows(a, file, table, now)
@@ -207,13 +220,12 @@ func (j *journal) plan(a *base.App, file string, table *intervalfile.Table, now 
 	if err := j.checkLack(a, file, table.Lack); err != nil {
 		return nil, err
 	}
+	if err := j.checkCorrection(file, table); err != nil {
+		return nil, err
+	}
 	if j.end != 0 && rows[0].StartMinute > j.end {
 		a.Say(warn.Gap+"%s continues at %s, but the previous interval ended at %s; a bill lists the gap", file,
 			notation.Time(rows[0].Start()), minuteText(j.end))
-	}
-	if table.HasEnergies && j.parameters[interval.ParameterCorrection] != 0 {
-		a.Say(warn.AsStated+"the module applies the meter's correction of %d ppm to the energies in %s",
-			j.parameters[interval.ParameterCorrection], file)
 	}
 	if old := len(table.Rows) - len(rows); old > 0 {
 		a.Say("%s: %d of its %d intervals are new", file, len(rows), len(table.Rows))

@@ -32,13 +32,13 @@ type MeterFlags struct {
 
 	Canaries bool // the samples are test signals, so the exit code does not depend on their values
 
-	maxReceipts  uint                // --max-receipts
-	oneDirection bool                // --one-direction
-	consecutive  bool                // each recording begins where the previous one ends
-	current      *meter.Registration // cached by the method registration
-	numbers      *numberStore        // to be saved before a table of intervals is signed
-	recordings   *recordingStore     // nil unless repeating the command is safe because of it
-	answers      *answerStore        // nil unless tables of intervals are sent
+	maxReceipts uint // --max-receipts
+	confirmed   confirmations
+	consecutive bool                // each recording begins where the previous one ends
+	current     *meter.Registration // cached by the method registration
+	numbers     *numberStore        // to be saved before a table of intervals is signed
+	recordings  *recordingStore     // nil unless repeating the command is safe because of it
+	answers     *answerStore        // nil unless tables of intervals are sent
 
 	summarises bool // the command has --details, so SendBeside may print a summary
 

@@ -44,7 +44,7 @@ func (e *Attached) ForCanaries(a *base.App, usual func() ([][]sample.Evidence, e
 	lists = slices.DeleteFunc(lists, func(list []sample.Evidence) bool { return len(list) == 0 })
 	switch has := len(lists) > 0; {
 	case e.key == "" && has:
-		a.Say(warn.AsStated + "this meter usually sends evidence, so these signals stand out and carry no mark for " +
+		a.Say(warn.Omitted + "this meter usually sends evidence, so these signals stand out and carry no mark for " +
 			"\"lacre notice\"; give --evidence-key HEX next time")
 	case e.key == "":
 	case err != nil:

@@ -89,7 +89,7 @@ Exit code:
 				return err
 			}
 			if !hasIntervals(registered) {
-				a.NoEffect(c, "unless the meter is an interval meter", "yes", "zone", "one-direction")
+				a.NoEffect(c, "unless the meter is an interval meter", "yes", "zone", "one-direction", "uncorrected")
 			} else if dryRun {
 				a.NoEffect(c, "with --dry-run", "yes")
 			}
@@ -119,7 +119,7 @@ Exit code:
 	m.Trust.Flags(c)
 	beside.Flags(c)
 	declareRecordingFlags(a, &r, c.Flags())
-	declareOneDirection(c.Flags(), &m.oneDirection)
+	m.confirmed.declareFlags(c.Flags())
 	c.Flags().BoolVar(&m.consecutive, "consecutive", false,
 		"begin each recording where the previous one ends, and send them in real time")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show how the files are understood, and sign nothing")
@@ -134,7 +134,7 @@ Exit code:
 		"whole", "time-column", "decimal-comma", "zone", "import-column", "export-column", "energy-unit", "energy",
 		"decimal-point", "thousands", "net", "add-columns", "times", "midnight", "date-order", "skip-estimates",
 		"meter-number", "renumbered", "ignore-column", "ignore-line", "empty-cells", "one-direction",
-		"measured-mark", "skip-mark", "clock", "numbered-minutes", "length-column")
+		"measured-mark", "skip-mark", "clock", "numbered-minutes", "length-column", "round", "uncorrected")
 	return c
 }
 
@@ -287,7 +287,7 @@ func (m *MeterFlags) readTables(a *base.App, r *base.RecordingFlags, to *meter.R
 		return nil, err
 	}
 	planned := &sendPlan{journalLength: signed.length}
-	signed.oneDirection = m.oneDirection
+	signed.confirmed = m.confirmed
 	signed.noEnergy = m.answers.remembered.NoEnergy
 	for _, table := range tables {
 		file := table.Name

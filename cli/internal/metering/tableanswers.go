@@ -9,11 +9,26 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/spf13/pflag"
+
 	"github.com/lacre-metrology/lacre/internal/intake/intervalfile"
 	"github.com/lacre-metrology/lacre/internal/text/remedy"
 	"github.com/lacre-metrology/lacre/platform/durable"
 	"github.com/lacre-metrology/lacre/platform/userfile"
 )
+
+// confirmations are the flags that state what no table can show about its meter.
+type confirmations struct {
+	oneDirection bool
+	uncorrected  bool
+}
+
+func (c *confirmations) declareFlags(flags *pflag.FlagSet) {
+	flags.BoolVar(&c.oneDirection, "one-direction", false,
+		"the meter had no energy in the direction that a table lacks: sign zero for it")
+	flags.BoolVar(&c.uncorrected, "uncorrected", false,
+		"a table's energies do not include the meter's registered correction yet")
+}
 
 // answersFile, in an interval meter's directory, has the user's answers about the meter's tables.
 const answersFile = "table-answers.json"

@@ -102,7 +102,10 @@ var tableCases = []struct{ text, flags, answer, want string }{
 	{marked("Quality", "A", "E"), ignoringThird, "--skip-estimates", twoHours},
 	{marked("Estimated", "no", "yes"), ignoringThird, "--skip-estimates", twoHours},
 	{marked("Measured", "yes", "no"), ignoringThird, "--skip-estimates", twoHours},
-	{marked("Tipo dato", "E", "E"), secondColumn, "--ignore-column 3", threeHours},
+	{marked("Quality", "", "E"), ignoringThird, "--skip-estimates", twoHours},
+	{hourlyTable("start;Wh;Estimated", "9;0", "4;2", "5;no"), ignoringThird, "--skip-estimates", twoHours},
+	{marked("Tipo dato", "E", "E"), secondColumn, "--measured-mark 3=E", threeHours},
+	{marked("Estimated (Wh)", "7", "8"), secondColumn, "--ignore-column 3", threeHours},
 	{marked("Gas", "", "Estimated"), ignoringThird, "", threeHours},
 	{marked("status", "OK", "4"), secondColumn, "", twoHours},
 	{marked("status", "0", "idle"), secondColumn, "--ignore-column 3", threeHours},
@@ -205,12 +208,11 @@ func TestUnusedContentIsReported(t *testing.T) {
 	}
 }
 
-func TestIgnoredCodesGetAWarning(t *testing.T) {
-	var messages strings.Builder
-	_, err := importHourly(marked("Quality", "", "E"), ignoringThird, &messages)
-	if err != nil || !strings.Contains(messages.String(), "taken as measured") {
-		t.Errorf("got %v and %q, want a warning", err, &messages)
-	}
+func TestIgnoringAColumnDismissesNoCode(t *testing.T) {
+	table := filesOf(marked("Quality", "", "E"))
+	runSteps(t,
+		step{table, ignoringThird, `give --measured-mark "3=E" instead of --ignore-column`},
+		step{table, secondColumn + " --measured-mark 3=E", threeHours})
 }
 
 func TestOtherFormatsAreNamed(t *testing.T) {

@@ -145,7 +145,7 @@ inconclusive or could not be judged.`,
 // check rejects flags that would have no effect.
 func (m *meterCompare) check(given func(flag string) bool, args []string) (err error) {
 	forRecordings := []string{"recording", "rate", "scale", "offset", "separator", "time-column", "decimal-comma",
-		"wide", "whole", "parameter", "values", "schema", "fuel-limit"}
+		"round", "wide", "whole", "parameter", "values", "schema", "fuel-limit"}
 	forMeter := []string{"tolerance", "clock-offset", "server", "trust", "certificate-out", "url"}
 	if m.module != "interval" { // only its recordings have times of day
 		forMeter = append(forMeter, "zone")
@@ -248,7 +248,7 @@ func (m *meterCompare) present(a *base.App, report *comparison.Report) error {
 			return // the summary has the warnings
 		}
 		for _, warning := range report.Warnings {
-			a.Say(warn.AsStated+"%s", warning)
+			a.Say(warn.NotChecked+"%s", warning)
 		}
 	}()
 	if m.certificate != "" && report.OfMeter(comparison.Pass) {

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/lacre-metrology/lacre/internal/text/warn"
 )
 
 // An Explanation says how one part of a file was understood.
@@ -50,7 +48,6 @@ func (r *reader) reportColumns(all []*series) {
 			r.explain(subject, "%.60q is left out", r.headings[c])
 			unused = append(unused, c)
 		}
-		r.warnOfColumn(c)
 	}
 	if len(unused) > 0 {
 		r.remark("these columns are left out: %s", r.names(unused))
@@ -69,15 +66,6 @@ func (r *reader) describe(s *series) string {
 		text += "; negative numbers are " + directions[1-s.direction]
 	}
 	return text
-}
-
-// warnOfColumn warns if --ignore-column dismisses marks that may stand for estimates.
-func (r *reader) warnOfColumn(c int) {
-	col := &r.columns[c]
-	dismissed := func(cell string) bool { return col.marksEstimate(cell) && !col.clearlyMarksEstimate(cell) }
-	if col.ignored && slices.ContainsFunc(col.texts, dismissed) {
-		r.remark(warn.AsStated+"%s may mark estimates, but is ignored; its rows are taken as measured", r.name(c))
-	}
 }
 
 // reportRows reports the rows that no "where" selects.

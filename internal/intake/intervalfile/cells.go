@@ -44,7 +44,7 @@ func (col *column) meaningOf(text string) (m meaning) {
 		return meaning{minutes: col.minutesOf(text)}
 	}
 	if col.ignored {
-		return meaning{estimate: col.clearlyMarksEstimate(text)}
+		return meaning{estimate: col.marksEstimate(text) && !col.isAmount(text)}
 	}
 	m.estimate = col.marksEstimate(text)
 	if col.words == "remarks" || col.marks != noMarks && len(text) == 1 { // as a mark, W is not a unit

@@ -1,6 +1,7 @@
 package intervalfile
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -73,7 +74,11 @@ func (col *column) marksEstimate(cell string) bool {
 	}
 }
 
-// clearlyMarksEstimate is like marksEstimate, but only for marks that --ignore-column cannot dismiss: a word such as
+// isAmount reports whether a cell is a number with a unit, as under "Estimated (kWh)". --ignore-column dismisses such
+// a cell, but no other that may mark an estimate.
+func (col *column) isAmount(cell string) bool { return col.unit != "" && isNumber(cell) }
+
+// clearlyMarksEstimate is like marksEstimate, but only for marks that --measured-mark cannot dismiss: a word such as
 // "estimated", a yes or no, or a code in a column that also marks rows as measured.
 func (col *column) clearlyMarksEstimate(cell string) bool {
 	if !col.marksEstimate(cell) {
@@ -115,17 +120,29 @@ func (r *reader) isEstimate(s *series, t row) (bool, error) {
 			continue
 		}
 		if !r.SkipEstimates && !isEmpty(number) {
-			otherwise := "if the mark means something else, give " + r.ignoreColumn(c)
-			if r.columns[c].clearlyMarksEstimate(cell) {
-				otherwise = "this mark cannot be ignored"
-			}
 			return false, ask("line %d is marked as estimated or not measured, by %.40q in %s: %s; %s", t.Line, cell,
-				r.name(c), remedy, otherwise)
+				r.name(c), remedy, r.falseAlarmRemedy(c, cell))
 		}
 		r.columns[c].use(roleMarks)
 		return true, nil
 	}
 	return false, nil
+}
+
+// falseAlarmRemedy returns what to do if a cell of column c only seems to mark an estimate.
+func (r *reader) falseAlarmRemedy(c int, cell string) string {
+	col := &r.columns[c]
+	declare := "if such rows are measured, give " + r.advise(measuredFlag, fmt.Sprintf("%d=%s", c+1, cell))
+	switch {
+	case col.clearlyMarksEstimate(cell):
+		return "this mark cannot be ignored"
+	case col.isAmount(cell):
+		return "if the column means something else, give " + r.ignoreColumn(c)
+	case col.ignored:
+		return declare + " instead of " + ignoreFlag
+	default:
+		return declare
+	}
 }
 
 // dropEstimates removes the values of all series at each time for which one series has only an estimate.

@@ -137,7 +137,7 @@ func (d *Desk) doubtedStatements(life *MeterLife, doubt Doubt) ([]string, error)
 
 	later, kept := liftedWith(t, v)
 	if kept != nil {
-		d.note(warn.AsStated+"statement %d stays in doubt, because it has a separate doubt", kept.Number)
+		d.note(warn.Remaining+"statement %d stays in doubt, because it has a separate doubt", kept.Number)
 	}
 	var inDoubt []string
 	for _, lifted := range append([]*timeline.Version{v}, later...) {

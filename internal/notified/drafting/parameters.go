@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"time"
 
@@ -224,6 +225,7 @@ func earliest(meter *statev1.Meter, now time.Time) (unixNano int64) {
 
 // scheduled is like checked, but first postpones the parameters of the meters in undated, for which the examiner gave
 // no time and the caller has set the earliest. A script, which may sign and measure at once, keeps that time.
+// It asks if scheduled parameters delay a change, because the meter keeps its old values until then.
 func (d *Desk) scheduled(ctx context.Context, ledger *follower.Snapshot, now time.Time, undated map[string]bool,
 	messages ...proto.Message) (*batch.Known, error) {
 	known, err := d.onLedger(ctx, ledger, messages...)
@@ -231,6 +233,7 @@ func (d *Desk) scheduled(ctx context.Context, ledger *follower.Snapshot, now tim
 		return nil, err
 	}
 	attended := d.attended()
+	var questions []statement.Question
 	for _, m := range messages {
 		p, ok := m.(*recordv1.MeterParameters)
 		if !ok || !undated[p.GetMeterId()] {
@@ -241,9 +244,13 @@ func (d *Desk) scheduled(ctx context.Context, ledger *follower.Snapshot, now tim
 			p.EffectiveAtUnixNano = max(first, batch.Postponed(known.Meters[p.GetMeterId()], now, 0))
 		}
 		if first > now.UnixNano() {
-			d.note(warn.AsStated+"meter %s has scheduled parameters, so this change follows them at %s", p.GetMeterId(),
-				notation.Second(p.GetEffectiveAtUnixNano()))
+			questions = append(questions, statement.Question{Answer: statement.OddDates, Text: fmt.Sprintf(
+				"meter %s has scheduled parameters, so this change follows them at %s", p.GetMeterId(),
+				notation.Second(p.GetEffectiveAtUnixNano()))})
 		}
+	}
+	if err := d.User.Ask(questions); err != nil {
+		return nil, err
 	}
 	d.noteDeadline(known, messages)
 	return known, checkDrafts(ctx, ledger, known, messages...)

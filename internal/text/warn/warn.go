@@ -17,12 +17,12 @@ const (
 	Refusal = prefix
 	// NotChecked reports a skipped comparison or a missing aid for the signers. The statement is as the user gave it.
 	NotChecked = prefix
-	// Omitted reports a descriptive text, such as a model's name, that is not certified.
+	// Omitted reports a description, such as a model's name or a test signal's photo, that is not recorded.
 	Omitted = prefix
 	// Gap reports readings that are missing or do not join. Nothing is filled in, and a bill lists them.
 	Gap = prefix
-	// AsStated reports a consequence of what the user or the ledger has stated.
-	AsStated = prefix
+	// Remaining reports something that the command leaves as it is, and that needs another command.
+	Remaining = prefix
 	// Key reports a weakness of a key, of its passphrase or of its proof.
 	Key = prefix
 	// Operation reports a problem with a node, a connection or a shared folder.

@@ -29,8 +29,9 @@ var reading = []string{
 
 var (
 	unlisted = regexp.MustCompile(`(?i)(^.|\\n|: )\s*warning:`)
-	// guess matches the wording of a question, or of a choice that was made for the user.
-	guess = regexp.MustCompile(`\?|default|assum|guess|not stated|not given|signed as|registered (with|for)`)
+	// guess matches the wording of a question, of a choice that was made for the user, or of a change to a value.
+	guess = regexp.MustCompile(`\?|default|assum|guess|not stated|not given|signed as|registered (with|for)|` +
+		`rounded|applies|follows|taken as measured`)
 )
 
 // faultsIn returns the warnings in a file that are not from the list, or that read like a guess. If source is nil, it
@@ -100,7 +101,8 @@ func TestAGuessIsNoWarning(t *testing.T) {
 		`"warning: the draft is old"`:                                1,
 		`warn.Omitted + "using defaults, so check the values"`:       1,
 		`warn.Gap + "it gives no export, " + "so it is signed as 0"`: 1,
-		`warn.AsStated + "are its numbers in steps of %s?"`:          1,
+		`warn.Remaining + "are its numbers in steps of %s?"`:         1,
+		`warn.Gap + "column 1 is rounded"`:                           1,
 		`warn.Gap + "a bill lists the gap"`:                          0,
 	} {
 		if faults := faultsIn(t, "a.go", "package a; var text = "+text); len(faults) != want {
