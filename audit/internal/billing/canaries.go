@@ -64,8 +64,8 @@ func (p *possibleSignals) includeAnyOf(c counters) bool {
 	return i < len(p.ranges) && p.ranges[i].first <= c.last
 }
 
-// assumeNoHiddenTest names NoHiddenTest if a billed span of m may be a test signal, or if such a signal may have moved a
-// charging session to another time (stage 6).
+// assumeNoHiddenTest names NoHiddenTest if a billed span of m may be a test signal, or if such a signal may have moved
+// a charging session to another time (stage 6).
 func (b *billBuilder) assumeNoHiddenTest(m *billedMeter) {
 	from := int64(math.MaxInt64)
 	var until int64

@@ -201,10 +201,10 @@ func (j *journal) checkCorrection(file string, table *intervalfile.Table) error 
 	if !table.HasEnergies || correction == 0 || j.confirmed.uncorrected {
 		return nil
 	}
-	return remedy.With(
-		base.Usage("%s has energies, to which the module would apply the meter's correction of %d ppm", file, correction),
-		"give --uncorrected if they do not include it yet; otherwise send the meter's counts, or ask the notified body "+
-			"to register a correction of 0 ppm")
+	err := base.Usage("%s has energies, to which the module would apply the meter's correction of %d ppm", file,
+		correction)
+	return remedy.With(err, "give --uncorrected if they do not include it yet; otherwise send the meter's counts, "+
+		"or ask the notified body to register a correction of 0 ppm")
 }
 
 // plan returns the samples that sign what is new in a table, and adds them to the journal in memory.

@@ -135,7 +135,8 @@ func (d *Desk) draftRepair(ctx context.Context, life *MeterLife, mistake Mistake
 	d.noteDeadline(known, messages)
 	settings := r.before.Settings()
 	if last := settings[len(settings)-1]; last.From > now.UnixNano() && len(r.carriers) > 0 {
-		d.note(warn.Refusal+"after this correction, the scheduled statement %d can no longer be cancelled", last.Number)
+		d.note(warn.Refusal+"after this correction, the scheduled statement %d can no longer be cancelled",
+			last.Number)
 	}
 	if err := d.askAboutNeighbours(life, r.named.Number, b); err != nil {
 		return nil, err

@@ -278,7 +278,8 @@ func (d *Desk) findClaimProofs(ctx context.Context, ledger *follower.Snapshot, b
 	seen := make(map[string]bool) // the subjects whose first statement has been visited
 	for chunk := range slices.Chunk(candidates, subjectsPerRequest) {
 		if len(named) == 0 && len(proofs) >= maxClaims {
-			d.note(warn.Remaining + "the file is full; once it is recorded, repeat this command for the remaining subjects")
+			d.note(warn.Remaining +
+				"the file is full; once it is recorded, repeat this command for the remaining subjects")
 			break
 		}
 		visit := func(proven *recordv1.ProvenRecord) error {
