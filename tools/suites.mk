@@ -64,6 +64,8 @@ interop-py: ## test the Python verifier and meter
 	examples/verify-py/interop.sh $(DIFFER)
 	/usr/bin/python3 -m mypy --strict --ignore-missing-imports --allow-subclassing-any --cache-dir /dev/null \
 		--follow-imports silent examples/meter-py/retries.py examples/meter-py/test_retries.py
+	MYPYPATH=examples/verify-py /usr/bin/python3 -m mypy --ignore-missing-imports --no-strict-optional \
+		--cache-dir /dev/null --follow-imports silent examples/meter-py/main.py # its calls of the verifier
 
 .PHONY: browser
 needs.browser := chromium firefox-esr openssl clang-19 lld-19 wasi-libc libclang-rt-19-dev-wasm32

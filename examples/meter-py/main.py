@@ -207,7 +207,7 @@ def try_to_send(arguments: List[str], progress: Progress) -> Optional[str]:
 
 def main(arguments: List[str]) -> int:
     try:
-        strict = "--strict" in arguments or verify.strict_by_default()
+        strict = "--strict" in arguments or verify.is_strict(None, default="0")
     except ValueError as err:
         print(err, file=sys.stderr)
         return USAGE

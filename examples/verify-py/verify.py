@@ -631,9 +631,11 @@ def strict_exit(report: dict[str, Any]) -> tuple[int, str]:
     return EXIT[VERIFIED], "usable as of " + a["asOf"] + OFFLINE_PROVISO
 
 
-def is_strict(flag: Optional[str]) -> bool:
+def is_strict(flag: Optional[str], default: str = "1") -> bool:
     """Reads the value of --strict, or else LACRE_STRICT. Raises ValueError if it is neither on nor off."""
-    name, value = ("--strict", flag) if flag is not None else ("LACRE_STRICT", os.environ.get("LACRE_STRICT") or "1")
+    name, value = "LACRE_STRICT", os.environ.get("LACRE_STRICT") or default
+    if flag is not None:
+        name, value = "--strict", flag
     if value not in ("1", "true", "0", "false"):
         raise ValueError("%s is %.40r; want 1 or 0" % (name, value))
     return value in ("1", "true")
