@@ -74,6 +74,10 @@ func (v *variants) isMoved(m *receipt.Measurement) bool {
 		return false
 	}
 	stated := nanos(entry.EndedAt())
-	endsAsStated := func(s Session) bool { return s.Until.UnixNano() == stated }
-	return (v.has(stated) || v.mayBeBilled(m)) && !slices.ContainsFunc(v.plain.Station.Sessions, endsAsStated)
+	showsAsStated := func(other *receipt.Measurement) bool { // m itself, or a copy
+		copied := account.EntryOf(other.Result)
+		isShown := func(s Session) bool { return s.Counter == other.Sample.Counter && s.Until.UnixNano() == stated }
+		return copied.ImportEnergy() == entry.ImportEnergy() && slices.ContainsFunc(v.plain.Station.Sessions, isShown)
+	}
+	return (v.has(stated) || v.mayBeBilled(m)) && !slices.ContainsFunc(v.ledger, showsAsStated)
 }
