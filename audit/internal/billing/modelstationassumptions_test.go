@@ -152,7 +152,11 @@ func (c *charger) submitAsVersion1(key *charging.Key, m *charging.Measurement) {
 		return
 	}
 	if !m.Session {
-		c.submit(version1Filler(values, first, last))
+		filler := version1Filler(values, first, last)
+		if c.exportFirst && m.Result.Code == ocmf2.Incomplete { // version 1.0.0 reads that register in a fragment too
+			filler.Values[ocmf.ValueRegisterBegin] = c.measureAsVersion1(key, m.Records).Values[ocmf.ValueRegisterBegin]
+		}
+		c.submit(filler)
 		return
 	}
 
