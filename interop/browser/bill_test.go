@@ -181,7 +181,7 @@ func inspectBill(t *testing.T, page *browser.Page, outcome string) {
 
 func TestBillOfAMonthVerifiesWithoutANetwork(t *testing.T) {
 	s := stage{t, browser.Network(t), t.TempDir()}
-	s.registerHome("home-71", "--site", "Rua \u202e<b>71</b>")
+	s.registerHome("home-71", "--site", "Rua \u202e<b>71</b>", "--odd-text")
 	sums := s.sendOctober("home-71", func(time.Time) bool { return true })
 	file := s.billFile("home-71", "2025-11-01", "bill.zip")
 

@@ -116,7 +116,7 @@ func TestCheckSaysWhyThereIsNoValue(t *testing.T) {
 	site := browser.Network(t)
 	browser.Lacre(t, "meter", "keygen", "quay-8", "--network", site.Dir)
 	browser.Lacre(t, "meter", "register", "quay-8", "--network", site.Dir, "--key",
-		filepath.Join(site.Dir, "keys", "notified-body.pem"), "--site", "Quay \u202e<b>8</b>")
+		filepath.Join(site.Dir, "keys", "notified-body.pem"), "--site", "Quay \u202e<b>8</b>", "--odd-text")
 	browser.Lacre(t, "meter", "simulate", "quay-8", "--network", site.Dir, "--passes", "1", "--seed", "1",
 		"--fault", "saturation")
 	file := bundle(t, site, "quay-8", "1")

@@ -10,7 +10,7 @@ import (
 // assessment is the JSON field of that name.
 type assessment struct{ Outcome, Headline, Use, Show string }
 
-type considered struct{ Considered string }
+type considered struct{ Considered, NotToBeUsed string }
 
 // shown is what "receipt show --json" prints.
 type shown struct {

@@ -471,7 +471,7 @@ func TestOfficeYear(t *testing.T) {
 	first.press("#language")
 	first.draft("type-test", "module-file=@"+next)
 	first.press(`[id="link.approve"]`)
-	first.fill("schema=@"+write("first.dsse", string(approval)), "fuel-limit=100000000")
+	first.fill("schema=@"+write("first.dsse", string(approval)), "fuel-limit=100000000", "disclosure=public")
 	first.press("#go")
 	first.reads(".changes", "speed 3.0.1")
 	first.sign()

@@ -107,7 +107,7 @@ func (s stage) checkPage(page *browser.Page, c situation, want shown) {
 		}
 		struck := ""
 		if c.outcome == "corrected" {
-			struck = want.considered("certified")
+			struck = want.Summary.Considered.NotToBeUsed
 		}
 		if !sameSpeed(got.Struck, struck) {
 			s.Errorf("check page, %s: %q is struck out, want %q", language, got.Struck, struck)
