@@ -137,8 +137,11 @@ start_meter() {
     mkdir -p "$work/meters"
     cp -r "$work/founding" "$work/meters/$1"
   fi
+  local flags=("${@:2}")
+  [[ " ${flags[*]} " == *" --passes "* ]] || flags+=(--passes 100000)
+  [[ " ${flags[*]} " == *" --every "* ]] || flags+=(--every 500ms)
   spawn "$1" "$1" "${METER_BIN:-$bin}/lacre" meter simulate "$1" --network "$work/meters/$1" \
-    --dir "$work/operator/meters/$1" --passes 100000 --every 500ms "${@:2}"
+    --dir "$work/operator/meters/$1" "${flags[@]}"
 }
 outbox() { echo "$work/operator/meters/$1/outbox"; }
 counters() { # counters METER FOLDER...: the counters of the files in those folders of its outbox, in ascending order
